@@ -2,9 +2,9 @@
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Null inside an application's own bundle, which may have no URL. */
+/** The package's root directory; null inside an application's own bundle, which may have no module URL. */
 export function packageRoot(): string | null {
   const url = import.meta.url as string | undefined;
-  // Bundlers would take `new URL(path, import.meta.url)` for a file to copy.
+  // Not `new URL(path, import.meta.url)`, because bundlers would treat that as a file to copy.
   return url === undefined ? null : join(dirname(fileURLToPath(url)), '..', '..');
 }

@@ -67,7 +67,7 @@ export interface ClusterMaster extends ResolvedMaster {
 /** A master that the discovery watches. */
 interface Watched {
   master: ClusterMaster;
-  /** Null until the master is verified. */
+  /** The watch on the master's connection; null until the master is verified. */
   watch: MasterWatch | null;
   check: ClientConnection | null;
 }
@@ -84,12 +84,12 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   private readonly map = new SlotMap();
   private readonly timers: Timers;
   private readonly timeoutMs: number;
-  /** Whether a round has ended with an answer. Until then the map may be that of a stale node. */
+  /** Whether a round has ended with a response. Until then the map may be that of a stale node. */
   private hasMap = false;
   private readonly list: NodeList;
   private readonly queries: QueryPool<ClusterQuery>;
   private readonly subscriptions: FailoverSubscriptions;
-  /** Keys are node ids. */
+  /** The watched masters by node id. */
   private readonly watched = new Map<string, Watched>();
   /**
    * For each slot, the id of the verified master that the last `master` event reported; null when there is no such
@@ -201,8 +201,8 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   }
 
   /**
-   * Reports a `MOVED <slot> <host>:<port>` reply that the application received. The next round starts at once with
-   * the node that the reply names and the previous owner of the slot.
+   * Reports a `MOVED <slot> <host>:<port>` reply that the application received. The next round starts immediately, with the node that the
+   * reply names and the previous owner of the slot.
    */
   moved(slot: number, to: HostAndPort): void {
     const owner = this.map.ownerOf(slot);

@@ -10,15 +10,15 @@ import type { HostAndPort } from './address.js';
 /** One node in another node's view of the cluster. */
 export interface NodeView {
   readonly id: string;
-  /** Null when the node that replies does not know the address. */
+  /** The node's address; null when the node that replies does not know it. */
   readonly address: HostAndPort | null;
-  /** Zero when it is missing. */
+  /** The port of the cluster bus; zero when it is missing. */
   readonly busPort: number;
   /** `cluster-announce-hostname`; absent if the node has none. */
   readonly hostname?: string;
-  /** myself, master, slave, fail?, fail, handshake, noaddr, nofailover, noflags */
+  /** The node's flags: myself, master, slave, fail?, fail, handshake, noaddr, nofailover, noflags. */
   readonly flags: ReadonlySet<string>;
-  /** Null for a master; `-` for a replica whose master is unknown. */
+  /** The id of the node's master; null for a master, and `-` for a replica whose master is unknown. */
   readonly masterId: string | null;
   readonly configEpoch: number;
   /** Whether the node that replies has a link to this node. */
@@ -31,7 +31,7 @@ export interface NodeView {
   readonly importing: ReadonlyMap<number, string>;
 }
 
-/** Both ends are included. */
+/** A range of slots, with both ends included. */
 export interface SlotRange {
   readonly first: number;
   readonly last: number;
@@ -39,7 +39,7 @@ export interface SlotRange {
 
 /** An address with the port of the cluster bus. */
 export interface NodeAddress extends HostAndPort {
-  /** Zero when it is missing. */
+  /** The port of the cluster bus; zero when it is missing. */
   readonly busPort: number;
 }
 

@@ -14,7 +14,7 @@ export class ClusterQuery {
     platform: ClientPlatform,
     address: HostAndPort,
     credentials: Credentials,
-    /** Covers the connection and the reply together. */
+    /** The timeout for the connection and the reply together. */
     private readonly timeoutMs: number,
   ) {
     this.connection = new KeptConnection(platform, address, credentials, timeoutMs);

@@ -1,8 +1,9 @@
 /**
- * One round of queries to a cluster. It asks three nodes, including those that the answers name, and replaces each one that fails or is slow.
+ * One round of queries to a cluster. It queries three nodes, including those that the responses name, and replaces each one that fails or
+ * is slow.
  *
- * A node that does not reach most masters may be on the stale side of a partition. Then the round also asks the nodes that it
- * suspects, and waits longer (round-waits.ts). An answer that comes after the end is still passed on.
+ * A node that does not reach most masters may be on the stale side of a partition. In that case the round also queries the nodes that it
+ * suspects, and waits longer (round-waits.ts). A response that arrives after the end is still passed on.
  */
 import { isError } from '../base/platform/is-error.js';
 import type { Timer, Timers } from '../base/platform/platform.js';
@@ -21,7 +22,7 @@ export interface ClusterRoundContext {
   /** The nodes in the order in which to ask them. */
   readonly nodes: readonly HostAndPort[];
   readonly timers: Timers;
-  /** The time for a node, unless only a minority has answered. */
+  /** The timeout for a node, unless only a minority has responded. */
   readonly timeoutMs: number;
   readonly toReachable: (announced: HostAndPort) => HostAndPort;
   ask(node: HostAndPort, callback: (answer: Error | readonly NodeView[]) => void): void;
@@ -39,7 +40,7 @@ interface Query {
 }
 
 export class ClusterRound {
-  /** Both by address. */
+  /** The nodes that are still to be queried, and the queries that were sent, both by address. */
   private readonly unasked: Map<string, HostAndPort>;
   private readonly queries = new Map<string, Query>();
   private readonly refusals: Refusal[] = [];
@@ -70,7 +71,7 @@ export class ClusterRound {
     if (this.hasEnded) return;
     const { answered, inMajority } = this;
     const isConfirmed = inMajority.size > 1;
-    // Nodes that are not reachable at their announced addresses would be tried one after the other.
+    // Limit the attempts, because otherwise all nodes that are unreachable at their announced addresses would be tried in turn.
     const hasTriedEnough = answered.size > 0 && this.count('slow') + this.count('overdue') >= ASKED_NODES;
     for (const node of this.unasked.values()) {
       if (answered.size + this.count('awaited') >= ASKED_NODES || hasTriedEnough) break;

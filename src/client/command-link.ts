@@ -23,7 +23,7 @@ export interface CommandLinkOwner {
   onClose(error: Error | null): void;
   /** In pub/sub mode: a message, the confirmation of SUBSCRIBE, or the error that refuses it. */
   onMessage?(reply: Reply): void;
-  /** Sees each reply first, and returns true if it answers no command. */
+  /** Sees each reply first, and returns true if it is a push that belongs to no command. */
   readonly takesPush?: (reply: Reply) => boolean;
 }
 
@@ -120,7 +120,7 @@ export class CommandLink {
       this.connection.write(Buffer.concat(this.unsent.splice(0)));
   }
 
-  /** Closes the connection at once. The link makes no further calls to its owner. */
+  /** Closes the connection immediately. The link makes no further calls to its owner. */
   close(): void {
     if (this.state === 'closed') return;
     this.state = 'closed';

@@ -10,7 +10,7 @@ import { readRole } from './role-report.js';
 const MAX_SERVERS = 100;
 
 export class ConfirmedServers {
-  /** As they are announced. */
+  /** The confirmed addresses, as they are announced. */
   private readonly addresses = new Set<string>();
 
   has(announced: HostAndPort): boolean {
@@ -25,7 +25,10 @@ export class ConfirmedServers {
     for (const oldest of addresses) if (addresses.size > MAX_SERVERS) addresses.delete(oldest);
   }
 
-  /** @param reply to ROLE, from a confirmed server */
+  /**
+   * Confirms the servers that a reply names.
+   * @param reply the reply to ROLE from a confirmed server
+   */
   addNamedBy(reply: Reply): void {
     const report = readRole(reply);
     if (report === null) return;

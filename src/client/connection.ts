@@ -36,7 +36,7 @@ export interface ConnectionOptions extends Credentials {
   readonly callTimeoutMs?: number;
   /** @internal While this holds, the timeout of a reply starts again instead of closing the connection. */
   readonly isServerBusy?: () => boolean;
-  /** @internal Sees each reply first, and returns true if it answers no command. */
+  /** @internal Sees each reply first, and returns true if it is a push that belongs to no command. */
   readonly takesPush?: (reply: Reply) => boolean;
   readonly sourceAddress?: string;
 }
@@ -69,7 +69,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
   private readonly pending = new Set<PendingCommand>();
   private connectDeadline: Timer | null;
   private closed = false;
-  /** The calls of `link.send` that wait until it is known which password counts. */
+  /** The calls of `link.send` that wait until it is known which password the server accepts. */
   private postponed: Parameters<CommandLink['send']>[] | null = null;
 
   constructor(
@@ -131,8 +131,8 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
   }
 
   /**
-   * Sends a command at once, without waiting for earlier replies. Calls back exactly once. An error reply is a reply.
-   * Arguments are bytes, one per character.
+   * Sends a command immediately, without waiting for earlier replies. Calls back exactly once. An error reply is a reply. Arguments are
+   * bytes, one per character.
    */
   ask(args: readonly string[], callback: AnswerCallback, timeoutMs = this.options.callTimeoutMs): void {
     if (this.closed) {
@@ -181,7 +181,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     this.link.send(args, null);
   }
 
-  /** Closes the connection at once. Pending commands end with `error`, or with a `CLOSED` error when it is null. */
+  /** Closes the connection immediately. Pending commands end with `error`, or with a `CLOSED` error when it is null. */
   close(error: Error | null = null): void {
     if (this.closed) return;
     this.closed = true;
@@ -212,7 +212,10 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
     else this.postponed.push([args, callback]);
   }
 
-  /** @param first begins with the login */
+  /**
+   * Logs in with the current password, and falls back to the former one.
+   * @param first the setup commands, starting with the login
+   */
   private logInWithEither(first: readonly (readonly string[])[], formerPassword: string): void {
     const postponed: Parameters<CommandLink['send']>[] = [];
     this.postponed = postponed;

@@ -6,7 +6,7 @@ import type { OptionReader } from './options.js';
 /** Text, or a function that gives the present password. The function is called for each new connection. */
 export type Password = string | (() => string | undefined);
 
-/** Bytes. The passwords must be read anew for each connection. */
+/** A login as byte strings. The passwords must be read again for each connection. */
 export interface Credentials {
   /** When absent, AUTH has one argument and authenticates the default user. */
   readonly username?: string;
@@ -16,7 +16,7 @@ export interface Credentials {
   readonly formerPassword?: string;
   /** A server that serves this client without a login may refuse the login. */
   readonly isOptional?: true;
-  /** For CLIENT SETNAME. A user that may not set it is served without a name. */
+  /** The name for CLIENT SETNAME. A user that may not set it is served without a name. */
   readonly clientName?: string;
   /** @internal Called when a server has accepted the password of AUTH. */
   readonly onAccepted?: () => void;
@@ -56,7 +56,10 @@ export function credentialsFromText(
   };
 }
 
-/** The first command of a connection; null if it needs none. An observer names itself there, because a full server decides at that command. */
+/**
+ * The first command of a connection; null if it needs none. A monitoring client names itself in it, because a full server decides at that
+ * command whom to admit.
+ */
 export function loginCommand(
   { username, clientName }: Credentials,
   password: string | undefined,
@@ -69,12 +72,15 @@ export function loginCommand(
   return username === undefined ? ['AUTH', password] : ['AUTH', username, password];
 }
 
-/** The same login with further fields. A spread would freeze its passwords. */
+/** The same login with further fields. A spread would evaluate the password getters, and so freeze them. */
 export function loginWith(credentials: Credentials, further: Credentials): Credentials {
   return Object.defineProperties<Credentials>({ ...further }, Object.getOwnPropertyDescriptors(credentials));
 }
 
-/** @param name as text */
+/**
+ * The same login with a client name.
+ * @param name as text
+ */
 export function namedLogin(credentials: Credentials, name: string | undefined): Credentials {
   return name === undefined ? credentials : loginWith(credentials, { clientName: bytesFromText(name) });
 }

@@ -37,7 +37,7 @@ export interface DiscoveryOptions {
    * command.
    */
   readonly livenessPing?: LivenessPing;
-  /** Use TLS for all connections. `true` is TLS with the authorities that Node knows. */
+  /** Use TLS for all connections. `true` is TLS with the CAs that Node knows. */
   readonly tls?: TlsOptions | boolean;
   /** A server or sentinel that needs no login may refuse the given one; false when absent. */
   readonly optionalLogin?: boolean;
@@ -211,10 +211,7 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
     if (this.round === null) this.restartRound();
   }
 
-  /**
-   * Starts a new round at once. The current one is aborted, because it may be waiting for a server that no longer
-   * matters.
-   */
+  /** Starts a new round immediately. The current one is aborted, because it may be waiting for a server that no longer matters. */
   protected restartRound(): void {
     if (this.state === 'stopped') return;
     this.retry?.cancel();

@@ -1,6 +1,6 @@
 /**
- * Passes the events of an outgoing connection on, and explains its end. If a server closes a connection before it has sent
- * anything, the reason is usually not in the error.
+ * Forwards the events of an outgoing connection, and diagnoses why it closed. If a server closes a connection before it has sent anything,
+ * the error usually does not give the reason.
  */
 import type {
   Address,
@@ -58,8 +58,8 @@ export abstract class ExplainingHandler implements ConnectionHandler {
   }
 
   /**
-   * @param isSilent the server closed the established connection and has sent nothing
-   * @param callback takes the error for the owner
+   * @param isSilent the server closed the established connection without sending anything
+   * @param callback receives the error for the owner
    */
   protected abstract explain(
     error: Error | null,
@@ -68,7 +68,7 @@ export abstract class ExplainingHandler implements ConnectionHandler {
   ): void;
 }
 
-/** The network with another function to connect. */
+/** A copy of the network with another `connect` function. */
 export function withConnect(network: Network, connect: Network['connect']): Network {
   return {
     connect,

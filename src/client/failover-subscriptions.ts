@@ -22,16 +22,16 @@ const FORBIDDEN_MS = 60_000;
 
 export interface SubscriptionOptions {
   readonly platform: ClientPlatform;
-  /** Null: the failovers of all masters. */
+  /** The name of the master to watch; null for the failovers of all masters. */
   readonly masterName: string | null;
   readonly credentialsAt: (server: HostAndPort) => Credentials;
-  /** Default: the channels that tell of a new master. */
+  /** The channels to subscribe to. Default: those that announce a new master. */
   readonly channels?: readonly string[];
   /** The number of servers to subscribe at. Default: two. */
   readonly count?: number;
   /** Timeout until the subscription is confirmed. */
   readonly timeoutMs: number;
-  /** Null: no pings. */
+  /** The interval between pings; null for none. */
   readonly pingIntervalMs: number | null;
   /** Delay before another server replaces one that failed. */
   readonly retryDelayMs: number;

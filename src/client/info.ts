@@ -33,11 +33,11 @@ export function keyCountIn(info: InfoFields): number {
 
 export interface KeyCounts {
   readonly total: number;
-  /** Without a time to live. Only a write removes those. */
+  /** The number of keys without a time to live, which only a write can remove. */
   readonly persistent: number;
 }
 
-/** A malformed line counts as no keys. */
+/** Sums the key counts of all databases. A malformed line counts as no keys. */
 export function countKeys(info: InfoFields): KeyCounts {
   let [total, persistent] = [0, 0];
   for (const [name, value] of info) {

@@ -15,7 +15,7 @@ export class KeptConnection {
   ) {}
 
   open(): ClientConnection {
-    // The callbacks of a connection that has failed may ask again.
+    // Check for a closed connection, because the callbacks of a failed one may already send a new query.
     if (this.current !== null && !this.current.isClosed) return this.current;
     return (this.current = new ClientConnection(this.platform, {
       address: this.address,

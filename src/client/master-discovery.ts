@@ -2,17 +2,15 @@
  * Finds the master of a Sentinel group, verifies it, and watches for changes.
  *
  * Guarantees, each against a fault seen in real clients:
- * - Subscriptions to two sentinels and periodic queries are always active, so neither a dead sentinel nor a lost
- *   message hides a failover.
- * - After every loss of the master's connection the sentinels are asked again. The client never just reconnects to
- *   the old address.
- * - Configured sentinels stay in the list for ever. Discovered ones are added.
- * - Each round asks all sentinels, so neither their order nor their speed decides (sentinel-round.ts).
- * - An answer with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect
- *   clients. A majority of sentinels that were set up anew is followed.
- * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts), and does not
- *   get that password itself unless the configured sentinels need it (sentinel-logins.ts).
- * - A newer answer ends the use of the old master at once, before the new master is verified.
+ * - Subscriptions to two sentinels and periodic queries are always active, so neither a dead sentinel nor a lost message hides a failover.
+ * - After every loss of the master's connection the sentinels are queried again. The client never just reconnects to the old address.
+ * - Configured sentinels stay in the list forever. Discovered ones are added.
+ * - Each round queries all sentinels, so neither their order nor their speed decides (sentinel-round.ts).
+ * - A response with an older configuration epoch is refused, so a sentinel with an outdated view cannot redirect clients. A majority of
+ *   sentinels that were set up from scratch is followed.
+ * - A discovered sentinel cannot make the client send its password to an unknown server (confirmed-servers.ts), and does not get that
+ *   password itself unless the configured sentinels need it (sentinel-logins.ts).
+ * - A newer response ends the use of the old master immediately, before the new master is verified.
  */
 import type { Timers } from '../base/platform/platform.js';
 import { bytesFromText } from '../base/resp/ascii.js';
@@ -77,7 +75,7 @@ const OPTIONS: OptionReaders<MasterDiscoveryOptions> = {
 };
 
 export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
-  /** @internal For further connections to the sentinels. */
+  /** @internal The logins for further connections to the sentinels. */
   readonly sentinelLogins: SentinelLogins;
   private readonly options: MasterDiscoveryOptions;
   private readonly timers: Timers;
@@ -93,7 +91,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   /** The last verified master, even if it was lost since. */
   private lastMaster: ResolvedMaster | null = null;
   private readonly newest: NewestConfiguration;
-  /** Null without a password for the servers. */
+  /** The servers that may get the password; null if there is no password for the servers. */
   private readonly confirmed: ConfirmedServers | null;
   /** The master in the hint that has started the present round, and the last sentinel that has repeated that hint. */
   private hint: { readonly master: HostAndPort; repeatedBy: HostAndPort | null } | null = null;
@@ -224,8 +222,8 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
   }
 
   /**
-   * Asks the sentinels now, and prefers one that has reported a failover.
-   * @param master the new master in its report. All sentinels report it, and each would interrupt its verification.
+   * Queries the sentinels now, and prefers one that has reported a failover.
+   * @param master the new master in its report. All sentinels report it, and each report would otherwise interrupt its verification.
    */
   askFirst(source: HostAndPort, master?: HostAndPort): void {
     if (master !== undefined && this.hint !== null && sameAddress(this.hint.master, master)) {

@@ -1,11 +1,11 @@
 /**
- * Decides which answers of sentinels count.
+ * Decides which responses of sentinels are accepted.
  *
- * The greatest configuration epoch wins, so a sentinel with an outdated view cannot redirect clients. But sentinels that are set
- * up anew begin at epoch 0. So a smaller epoch is accepted when a majority of the sentinels agrees on it.
+ * The highest configuration epoch wins, so a sentinel with an outdated view cannot redirect clients. But sentinels that are set up from
+ * scratch start at epoch 0, so a lower epoch is accepted when a majority of the sentinels agrees on it.
  *
- * A majority also has a smaller epoch for a moment after each failover, until the leader's hello arrives. Therefore a majority
- * that names another master needs evidence of a new set-up, or it must last.
+ * A majority also has a lower epoch briefly after each failover, until the leader's hello arrives. Therefore a majority that names another
+ * master needs evidence of a new setup, or must persist for some time.
  */
 import type { Timer, Timers } from '../base/platform/platform.js';
 import { majorityOf } from '../failover/vote-count.js';
@@ -18,7 +18,7 @@ const LASTING_MS = 10_000;
 /** The sentinels that agree on an outdated configuration. */
 export interface Majority<Report> {
   readonly reports: readonly Report[];
-  /** False while the majority has to last longer. */
+  /** False while the majority has not persisted long enough. */
   readonly isAccepted: boolean;
 }
 
@@ -32,25 +32,25 @@ export interface RoundFacts {
 
 export class NewestConfiguration {
   private newest: SentinelAnswer | null = null;
-  /** The ids of the sentinels that belong to the newest configuration, each with the epoch that it has last told. */
+  /** The ids of the sentinels that belong to the newest configuration, each with the epoch that it last reported. */
   private group = new Map<string, number>();
-  /** The set-up that the present one has replaced. A sentinel of it may still run. */
+  /** The setup that the current one has replaced. One of its sentinels may still be running. */
   private abandoned: { readonly epoch: number; readonly ids: ReadonlySet<string> } | null = null;
   private waiting: { readonly key: string; readonly timer: Timer; hasLasted: boolean } | null = null;
 
   constructor(private readonly timers: Timers) {}
 
-  /** The greatest epoch that counts; -1 before the first answer. */
+  /** The highest accepted epoch; -1 before the first response. */
   get epoch(): number {
     return this.newest?.configEpoch ?? -1;
   }
 
-  /** Whether an answer counts, and has a greater epoch than all before. */
+  /** Whether a response is acceptable, and has a higher epoch than all before. */
   isNewer(answer: SentinelAnswer): boolean {
     return answer.configEpoch > this.epoch && this.objectionTo(answer) === null;
   }
 
-  /** Returns why an answer does not count; null if it does. */
+  /** Why a response is rejected; null if it is acceptable. */
   objectionTo({ id, master, configEpoch }: SentinelAnswer): string | null {
     const { newest, abandoned } = this;
     if (newest === null) return null;
@@ -61,7 +61,7 @@ export class NewestConfiguration {
     return isLeftOver ? `${claim}, from before the other sentinels were recreated` : null;
   }
 
-  /** Takes an answer without an objection. */
+  /** Accepts a response that has no rejection reason. */
   accept(answer: SentinelAnswer): void {
     this.newest = answer;
     this.group = new Map(answer.groupIds.map((id) => [id, this.group.get(id) ?? 0]));
@@ -100,7 +100,10 @@ export class NewestConfiguration {
     this.waiting = null;
   }
 
-  /** A sentinel keeps its id and its epoch in its file, so only an operator can change the one or lower the other. */
+  /**
+   * Whether a sentinel was set up from scratch. It keeps its id and its epoch in its file, so only an operator can change the id or lower
+   * the epoch.
+   */
   private isSetUpAnew({ id, configEpoch }: SentinelAnswer): boolean {
     return configEpoch < (this.group.get(id) ?? Infinity);
   }

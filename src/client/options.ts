@@ -1,6 +1,6 @@
 /**
- * Validates the options of the package's functions and classes, because programs may call them without type checks.
- * An unknown name or an invalid value is refused at once with a clear error.
+ * Validates the options of the package's functions and classes, because programs may call them without type checks. An unknown name or an
+ * invalid value is refused immediately with a clear error.
  *
  * Null counts as absent, and a string of digits as a number.
  */
@@ -113,7 +113,7 @@ function numberFrom(given: unknown): number {
   return typeof given === 'number' ? given : NaN;
 }
 
-/** Objects are not shown, and neither are URLs, because they may have a password. */
+/** Describes an invalid value for an error message. Objects and URLs are not shown, because they may contain a password. */
 function inWords(value: unknown): string {
   if (typeof value === 'string') return /@|:\/\//.test(value) ? 'a URL' : `'${value}'`;
   if (Array.isArray(value)) {

@@ -1,6 +1,6 @@
 /**
- * A network without TLS for programs that a person uses. If a server closes a connection without a reply, it finds out by
- * one more connection whether the server expects TLS, and says so.
+ * A network without TLS, for interactive tools. If a server closes a connection without a reply, one more connection finds out whether the
+ * server expects TLS, and the error says so.
  */
 import type { Address, ConnectionHandler, Network } from '../base/platform/platform.js';
 import { TlsError } from '../base/platform/tls.js';

@@ -1,16 +1,15 @@
 /**
- * Parses RESP2 replies into plain values with redis-parser, safely for bytes from any peer. Every link between
- * servers uses this parser. redis-parser does not know RESP3, so `base/resp/reply-reader.ts` reads replies for
- * `vedette-cli`.
+ * Parses RESP2 replies into plain values with redis-parser, safely for bytes from any peer. Every link between servers uses this parser.
+ * redis-parser does not know RESP3, so `base/resp/reply-reader.ts` reads replies for `vedette-cli`.
  *
  * Properties of redis-parser that this class handles:
  * - It keeps the chunk that it was given, but the chunk's buffer is reused. So every chunk is copied.
- * - Its strings are slices of that chunk or of a pool shared by all parsers of the process. So they are converted to
- *   independent strings at once.
+ * - Its strings are slices of that chunk or of a pool shared by all parsers of the process. So they are immediately converted to
+ *   independent strings.
  * - It miscounts when an empty chunk arrives within a string. So it never gets one.
  * - It throws at an excessive length or at very deep nesting, and must not be used afterwards.
- * - If a callback throws, it delivers the same replies again. So the callbacks only collect replies, and the caller
- *   handles them after {@link ReplyParser.feed} has returned.
+ * - If a callback throws, it delivers the same replies again. So the callbacks only collect replies, and the caller handles them after
+ *   {@link ReplyParser.feed} has returned.
  */
 import RedisParser from 'redis-parser';
 import { isError } from '../base/platform/is-error.js';

@@ -20,7 +20,7 @@ export function printable(bytes: string): string {
   });
 }
 
-/** For a key or an argument, which may be long and need not be UTF-8. */
+/** Makes a key or an argument printable. It may be long, and need not be UTF-8. */
 export function printableData(bytes: string): string {
   const cut = bytes.length > LONGEST_DATA_BYTES ? `${bytes.slice(0, LONGEST_DATA_BYTES)}...` : bytes;
   const shown = cut.replaceAll('\\', '\\\\');
@@ -46,7 +46,7 @@ export function fieldsOfMap(reply: Reply): Fields {
   return new Map([...(fieldsOf(reply) ?? [])].map(([name, value]) => [printable(name), printable(value)]));
 }
 
-/** Null if the field is missing or is no number. */
+/** A field as a number; null if it is missing or is no number. */
 export function numberIn(fields: Fields | null | undefined, name: string): number | null {
   const text = fields?.get(name);
   return text !== undefined && text !== '' && Number.isFinite(Number(text)) ? Number(text) : null;

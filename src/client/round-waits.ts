@@ -1,6 +1,6 @@
 /**
- * How long a round of queries waits for the sentinels or nodes that have not answered. A silent one is either dead, or slow and
- * the only one that knows of a failover, so the wait depends on how much the others' answers prove.
+ * How long a round of queries waits for the sentinels or nodes that have not responded. A silent one is either dead, or slow and the only
+ * one that knows of a failover, so the wait depends on how much the other responses prove.
  */
 
 /** The wait when a majority has answered. It covers a sentinel or node in another region. */

@@ -1,9 +1,9 @@
 /**
- * Collects the answers of one round: asks all listed sentinels at the same time, and then the peers that they name. A sentinel on the
- * stale side of a partition sees the newer ones as down, so those are asked too.
+ * Collects the responses of one round: queries all listed sentinels concurrently, and then the peers that they name. A sentinel on the
+ * stale side of a partition sees the newer ones as down, so those are queried too.
  *
- * Anybody may listen at a peer's address, so the answer of a discovered sentinel is admitted only if it has the id that was reported
- * for it, and names a confirmed server (confirmed-servers.ts).
+ * Anybody may listen at a peer's address, so the response of a discovered sentinel is admitted only if it has the id that was reported for
+ * it, and names a confirmed server (confirmed-servers.ts).
  */
 import { majorityOf } from '../failover/vote-count.js';
 import { formatAddress, sameAddress, type HostAndPort } from './address.js';
@@ -14,10 +14,10 @@ import type { ListedSentinel, SentinelList } from './sentinel-list.js';
 import type { SentinelAnswer, SentinelQuery } from './sentinel-query.js';
 
 export interface SentinelPollContext {
-  /** The name as bytes. */
+  /** The master's name as bytes. */
   readonly masterName: string;
   readonly list: SentinelList;
-  /** Null if any server may be contacted. */
+  /** The servers that may be contacted; null if any may. */
   readonly confirmed: ConfirmedServers | null;
   queryOf(sentinel: ListedSentinel): SentinelQuery;
   /** Translates an announced address to one that this client can reach. */
@@ -45,8 +45,8 @@ export class SentinelPoll {
   private isOpen = true;
 
   /**
-   * @param onAdmitted called for each answer that counts, also after {@link close}
-   * @param onChange called after each answer or failure
+   * @param onAdmitted called for each admitted response, also after {@link close}
+   * @param onChange called after each response or failure
    */
   constructor(
     private readonly context: SentinelPollContext,
@@ -54,7 +54,7 @@ export class SentinelPoll {
     private readonly onChange: () => void,
   ) {}
 
-  /** The answers that count, in the order of the list. */
+  /** The admitted responses, in the order of the list. */
   get reports(): Report[] {
     return reportsOf(this.asked.filter(({ isAdmitted }) => isAdmitted));
   }
@@ -77,7 +77,10 @@ export class SentinelPoll {
     return [...open.map(({ query }) => query), ...this.owingReplicas];
   }
 
-  /** A failover needs the votes of a majority, so every majority has a sentinel of the side that has failed over. */
+  /**
+   * Whether a majority has responded. A failover needs the votes of a majority, so every majority includes a sentinel from the side that
+   * has failed over.
+   */
   get hasMajority(): boolean {
     const { reports } = this;
     const count = new Set(reports.map(({ answer }) => answer.id)).size;
@@ -98,8 +101,8 @@ export class SentinelPoll {
   }
 
   /**
-   * Why each sentinel has given no answer that counts. One that is merely slower than the others is left out.
-   * @param objectionTo the same for an admitted answer
+   * Why each sentinel has given no accepted response. One that is merely slower than the others is left out.
+   * @param rejectionReason the reason against an admitted response
    */
   refusals(objectionTo: (answer: SentinelAnswer) => Error | null): Refusal[] {
     return this.asked.flatMap(({ sentinel, query, answer, error, isAdmitted }) => {
@@ -115,7 +118,10 @@ export class SentinelPoll {
     });
   }
 
-  /** No answer counts, so the configured sentinels are gone and the group has moved. Most of the others must agree. */
+  /**
+   * Admits discovered sentinels if most of them agree. No response was admitted, so the configured sentinels are gone and the group has
+   * moved.
+   */
   admitAgreeing(): void {
     const answered = this.asked.filter(({ answer }) => answer !== null);
     for (const { answer } of reportsOf(answered)) {
@@ -174,7 +180,7 @@ export class SentinelPoll {
     return isKnown ? null : 'Has an id that the other sentinels do not know';
   }
 
-  /** A stale sentinel knows the new master as a replica. */
+  /** Asks the configured sentinels for their replicas, because a stale sentinel knows the new master as a replica. */
   private askForReplicas(): void {
     const { confirmed, masterName } = this.context;
     if (!this.asked.some(({ answer }) => answer !== null && confirmed?.has(answer.master) === false)) return;

@@ -18,7 +18,7 @@ export interface SentinelAnswer {
   /** The announced address, before translation by an address map. */
   readonly master: HostAndPort;
   readonly configEpoch: number;
-  /** Null for versions before Redis 6.2. */
+  /** The sentinel's run id; null before Redis 6.2. */
   readonly runId: string | null;
   /** The run id, or the address for lack of one. */
   readonly id: string;
@@ -26,7 +26,7 @@ export interface SentinelAnswer {
   readonly groupIds: readonly string[];
   /** The other sentinels of this master, without those that are down or have no address. */
   readonly others: readonly ReportedSentinel[];
-  /** The same with those that are down. */
+  /** The other sentinels of this master, including those that are down. */
   readonly peers: readonly ReportedSentinel[];
 }
 
@@ -41,7 +41,7 @@ export class SentinelQuery {
     platform: ClientPlatform,
     address: HostAndPort,
     credentials: Credentials,
-    /** Covers the connection and the replies together. */
+    /** The timeout for the connection and the replies together. */
     private readonly timeoutMs: number,
   ) {
     this.connection = new KeptConnection(platform, address, credentials, timeoutMs);
@@ -53,9 +53,8 @@ export class SentinelQuery {
     const replies: Reply[] = [];
     let answered = false;
     const commands = [
-      // The address comes before the epoch. If the configuration changes between the two, an old address may count as
-      // new until the next query. The other order could take a new address for an old one, and an outdated sentinel
-      // would win over it.
+      // The address is requested before the epoch. If the configuration changes in between, an old address may count as new until the next
+      // query. The other order could make a new address look old, and an outdated sentinel would win over it.
       ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', masterName],
       ['SENTINEL', 'MASTER', masterName],
       ['SENTINEL', 'SENTINELS', masterName],
@@ -72,7 +71,7 @@ export class SentinelQuery {
           if (error === null) this.isSilent = false;
           else if (error instanceof ClientError && error.code === 'TIMEOUT') this.isSilent = true;
           const result = error ?? readAnswer(this.connection.address, masterName, replies);
-          // The next connection may have a login (sentinel-logins.ts).
+          // Reconnect, because the next connection may be given a login (sentinel-logins.ts).
           if (result instanceof ReplyError && result.code === 'NOAUTH') connection.close();
           if (isError(result)) callback(result, null);
           else callback(null, result);

@@ -1,9 +1,9 @@
 /**
- * One round of queries to a Sentinel group: chooses among the answers (sentinel-poll.ts), and verifies the master with ROLE.
+ * One round of queries to a Sentinel group: chooses among the responses (sentinel-poll.ts), and verifies the master with ROLE.
  *
- * The greatest epoch wins, whatever the order of the answers. The round chooses when all sentinels have answered or failed, or a grace
- * period after its start if a majority has answered (round-waits.ts). A discovery that follows the group skips that period, so that a
- * dead sentinel does not delay a failover. An answer that comes too late still supersedes an older master.
+ * The highest epoch wins, whatever the order of the responses. The round chooses when all sentinels have responded or failed, or a grace
+ * period after its start if a majority has responded (round-waits.ts). A discovery that follows the group skips that period, so that a dead
+ * sentinel does not delay a failover. A response that comes too late still supersedes an older master.
  */
 import type { Timer, Timers } from '../base/platform/platform.js';
 import { textFromBytes } from '../base/resp/ascii.js';
@@ -118,7 +118,7 @@ export class SentinelRound {
       current.every(({ answer }) => sameAddress(answer.master, current[0].answer.master));
     if (!isComplete && !isClear) return;
     const best = current.find((report) => !this.hasFailed(report));
-    // The outdated sentinels may have been set up anew. Only all answers show whether they are a majority.
+    // The outdated sentinels may have been set up from scratch. Only all responses show whether they are a majority.
     const confirms =
       best !== undefined && outdated.length > 0 && context.isVerified(this.masterOf(best).address);
     if (best !== undefined && !confirms) this.follow(best);
@@ -143,7 +143,10 @@ export class SentinelRound {
     this.verify(report, () => newest.stopWaiting());
   }
 
-  /** @param confirming an answer that names the master in use */
+  /**
+   * Decides whether outdated responses form a majority to follow.
+   * @param confirming a response that names the master in use
+   */
   private weighOutdated(outdated: readonly Report[], confirming: Report | null): void {
     const { context } = this;
     const { newest } = context;
@@ -187,7 +190,10 @@ export class SentinelRound {
     return this.failedChecks.has(formatAddress(this.masterOf(report).address));
   }
 
-  /** Ends the round if the server is a master. @param beforeEnd called in that case */
+  /**
+   * Ends the round if the reported server is a master.
+   * @param beforeEnd called in that case
+   */
   private verify(report: Report, beforeEnd: () => void): void {
     const { context } = this;
     const named = this.masterOf(report);

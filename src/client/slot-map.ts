@@ -14,7 +14,7 @@ export interface SlotOwner {
   readonly id: string;
   readonly address: HostAndPort;
   readonly configEpoch: number;
-  /** In ascending order. */
+  /** The master's slots in ascending order. */
   readonly slots: readonly SlotRange[];
   /** The last node that reported this owner. */
   readonly source: HostAndPort;
@@ -33,7 +33,10 @@ export class SlotMap {
   private readonly epochs = new Float64Array(SLOT_COUNT).fill(NO_EPOCH);
   private readonly known = new Map<string, KnownMaster>();
 
-  /** Merges one node's view into the map. @param source the node that was asked */
+  /**
+   * Merges one node's view into the map.
+   * @param source the node that was queried
+   */
   take(views: readonly NodeView[], source: HostAndPort): void {
     for (const view of views) {
       if (view.flags.has('myself')) this.release(view);
@@ -41,7 +44,7 @@ export class SlotMap {
     for (const view of views) {
       if (view.masterId === null && view.slots.length > 0) this.claim(view, source);
     }
-    // Otherwise each master that has ever left the cluster would stay.
+    // Forget unlisted masters, because otherwise each one that has ever left the cluster would stay.
     const listed = new Set(views.map(({ id }) => id));
     for (const id of this.known.keys())
       if (!listed.has(id) && !this.ownerIds.includes(id)) this.known.delete(id);
@@ -52,7 +55,7 @@ export class SlotMap {
     return this.ownerIds[slot] ?? null;
   }
 
-  /** Keys are node ids. The owners are ordered by their first slots. */
+  /** The owners by node id, ordered by their first slots. */
   owners(): Map<string, SlotOwner> {
     const ranges = new Map<string, { first: number; last: number }[]>();
     for (let slot = 0; slot < SLOT_COUNT; slot++) {

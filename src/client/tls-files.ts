@@ -12,14 +12,14 @@ import { tlsNetwork, type TlsAdvice } from './tls-network.js';
 import { watchFiles, type ChangeLog } from './watched-files.js';
 
 export interface TlsFiles {
-  /** The certificates of trusted authorities. */
+  /** The file with the certificates of trusted CAs. */
   readonly caFile?: string;
-  /** A directory of such files. */
+  /** A directory of CA certificates. */
   readonly caDirectory?: string;
   /** The certificate of this client. */
   readonly certificateFile?: string;
   readonly keyFile?: string;
-  /** The name that the server is told. */
+  /** The server name for SNI. */
   readonly serverName?: string;
   /** Accept every certificate. */
   readonly isUnchecked?: boolean;
@@ -32,7 +32,7 @@ export class TlsFileError extends Error {
   override readonly name = 'TlsFileError';
 }
 
-/** Where systems keep the authorities that all programs trust: Debian, Red Hat, Alpine and macOS. */
+/** Where systems keep their trusted CAs: Debian, Red Hat, Alpine and macOS. */
 const SYSTEM_AUTHORITIES = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -63,7 +63,7 @@ export function tlsAdvice(prefix = '--'): TlsAdvice {
 }
 
 /**
- * The platform for a program that a person uses, with TLS or without it. Renewed files count from the next connection on.
+ * The platform for an interactive tool, with or without TLS. Renewed files apply from the next connection on.
  * @param files null without TLS
  * @param keyOption the option for the file of the private key
  * @throws TlsFileError
@@ -129,9 +129,8 @@ function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {
 }
 
 /**
- * As with redis-cli, a certificate of the user's own authority is accepted for every host, because the nodes of a cluster
- * announce addresses that their certificates rarely name. A public authority gives a certificate to anybody, so there
- * the name counts.
+ * As with redis-cli, a certificate from the user's own CA is accepted for every host, because cluster nodes announce addresses that their
+ * certificates rarely name. A public CA issues certificates to anybody, so there the name is verified.
  */
 function verificationOf(hasOwnAuthorities: boolean, isUnchecked: boolean): TlsClientSettings['verification'] {
   if (isUnchecked) return 'none';
@@ -142,7 +141,7 @@ function readIdentity(disk: Disk, { certificateFile, keyFile }: TlsFiles): TlsId
   if (certificateFile === undefined && keyFile === undefined) return null;
   if (certificateFile === undefined) throw new TlsFileError('A private key needs its certificate: --cert');
   const certificate = readFile(disk, certificateFile);
-  // One file may have both.
+  // One file may contain both the certificate and the key.
   return { certificate, privateKey: keyFile === undefined ? certificate : readFile(disk, keyFile) };
 }
 
@@ -173,7 +172,7 @@ function readDirectory({ disk, tls }: Platform, directory: string): Buffer[] {
   throw new TlsFileError(`--cacertdir: no file in ${directory} has a certificate in PEM form`);
 }
 
-/** Empty if they are in none of the usual places. The platform then has authorities of its own. */
+/** The system's CA certificates. Empty if they are in none of the usual locations; the platform then uses its built-in ones. */
 function systemAuthorities({ disk, processes }: Platform): Buffer[] {
   // OpenSSL, and so redis-cli, reads this variable.
   const places = [processes.environment.SSL_CERT_FILE ?? [], SYSTEM_AUTHORITIES].flat();

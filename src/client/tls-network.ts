@@ -6,16 +6,14 @@ import type { ClientPlatform } from './connection.js';
 import { ExplainingHandler, withConnect } from './explaining-handler.js';
 import { speaks } from './peer-protocol.js';
 
-/** Advice about a problem, in the words of the command line or of the options. */
+/** Advice for each kind of TLS error, phrased for the command line or for the options. */
 export type TlsAdvice = Readonly<Partial<Record<TlsProblem, string>>>;
 
 interface TlsNetworkOptions {
-  /** Read for each connection. */
+  /** The TLS settings, which are read again for each connection. */
   readonly settings: TlsClientSettings;
   readonly advice?: TlsAdvice;
-  /**
-   * Look for the reason when a handshake takes long, by one more connection. A Redis server without TLS never answers it.
-   */
+  /** Whether to diagnose a slow handshake with one more connection. A Redis server without TLS never responds to a handshake. */
   readonly examines?: boolean;
 }
 
@@ -24,7 +22,7 @@ const LONG_HANDSHAKE_MS = 250;
 
 export function tlsNetwork(machine: ClientPlatform, options: TlsNetworkOptions): Network {
   const { network } = machine;
-  // A long handshake with one of these means that it is busy, and a further connection would add to its load.
+  // The peers that are known to speak TLS. A slow handshake with one means that it is busy, and a further connection would add to its load.
   const tlsPeers = new Set<string>();
   return withConnect(network, (address, connectOptions, owner) => {
     const name = formatAddress(address);

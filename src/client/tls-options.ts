@@ -10,7 +10,7 @@ export type PemText = string | Uint8Array;
 
 /** Most names are those of Node's `tls.connect`, which Redis clients use as well. */
 export interface TlsOptions {
-  /** Certificates of the authorities to trust. Default: those that Node knows. */
+  /** Certificates of the CAs to trust. Default: those that Node knows. */
   readonly ca?: PemText | readonly PemText[];
   /** The certificate of this program, if the servers require one. */
   readonly cert?: PemText;
@@ -20,9 +20,12 @@ export interface TlsOptions {
   readonly passphrase?: string;
   /** The name that the certificates of all servers have. Default: each server's host. */
   readonly servername?: string;
-  /** Default: true. Without it a certificate of a trusted authority is valid for every host, as for Redis's programs. */
+  /**
+   * Whether to verify the host name. Default: true. If false, a certificate from a trusted CA is valid for every host, as for Redis's
+   * programs.
+   */
   readonly verifyName?: boolean;
-  /** Default: true. Without it every certificate is accepted, so the servers may be anybody's. */
+  /** Whether to verify certificates. Default: true. If false, every certificate is accepted, so the servers may be anybody's. */
   readonly rejectUnauthorized?: boolean;
   /** Default: `TLSv1.2`. */
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
@@ -71,7 +74,7 @@ export interface ListenTlsOptions {
   readonly cert: PemText;
   readonly key: PemText;
   readonly passphrase?: string;
-  /** Clients must have a certificate of one of these authorities. Default: they need none. */
+  /** Clients must have a certificate from one of these CAs. Default: they need none. */
   readonly ca?: PemText | readonly PemText[];
 }
 

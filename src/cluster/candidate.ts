@@ -1,6 +1,6 @@
 /**
- * This replica as a candidate in an election: whether it may stand, and the steps of the election.
- * The candidacies in failover/ decide when to ask for votes and whether the replica has won.
+ * Runs this replica's side of a failover election: checks that it is eligible, and executes the steps of the election. The state machines
+ * in failover/ decide when to request votes and whether the replica has won.
  */
 import type { CandidateFacts, CandidateStep } from '../failover/candidacy.js';
 import { nextQuestionMs } from '../failover/early-suspicion.js';
@@ -26,11 +26,11 @@ import { VOTE_SUBJECT } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
 import type { ShardRole } from './shard-elections/shard-role.js';
 
-/** After a refusal by the durable group: the replica with more data can win its election meanwhile. */
+/** The retry delay after the durable group has refused its consent. A replica with more data can win its election meanwhile. */
 const ASK_GROUP_AGAIN_MS = 500;
 /**
- * A candidate that has the group's consent has this time to win its election. If another one asked the group meanwhile, the
- * first one would become a master that does not lead.
+ * The time that a candidate gets to win its election once it has the durable group's consent. If a second candidate asked the group
+ * meanwhile, the first would become a master that does not lead its group.
  */
 const RIVAL_MS = 400;
 
@@ -56,7 +56,7 @@ export class Candidate {
 
   constructor(private readonly parts: CandidateParts) {}
 
-  /** Another replica asks for votes. */
+  /** Handles the vote request of another replica. */
   handleRival(rival: KnownNode, { currentEpoch }: MessageHeader): void {
     this.parts.placement.noteRival(rival, currentEpoch);
   }
@@ -73,7 +73,7 @@ export class Candidate {
     events.publish({ kind: 'vote-received', master, voter: voter.id, candidate: view.myself.id, votedEpoch });
   }
 
-  /** Takes all steps that are due. Returns the next deadline. */
+  /** Executes all election steps that are due. Returns the next deadline. */
   runDue(nowMs: number): number {
     const { context, election, manualFailover, placement } = this.parts;
     const { master, isMaster } = context.view.myself;
@@ -92,7 +92,7 @@ export class Candidate {
     const isFast = this.isFast(master);
     election.useDelays(isFast ? 'fast' : 'standard');
     if (isFast) placement.compare(master);
-    // The time of an attempt is for the votes. A slow group must not use it up.
+    // The election timeout is meant for collecting votes, so the wait for the durable group's consent does not count against it.
     if (this.awaitsConsent && election.candidacy.epoch === null) election.candidacy.holdBack(nowMs);
     this.awaitsConsent = false;
     for (;;) {
@@ -102,7 +102,10 @@ export class Candidate {
     }
   }
 
-  /** With shard elections the group replaces a failed master by itself, and its consent is all that a manual failover needs. */
+  /**
+   * With shard elections the durable group replaces a failed master by itself. Only manual failovers run here, and they need the group's
+   * consent but no votes.
+   */
   private runWithoutVotes(master: KnownNode | null): number {
     const { manualFailover, consent } = this.parts;
     if (master === null || !manualFailover.isReady) {
@@ -120,12 +123,12 @@ export class Candidate {
     return Infinity;
   }
 
-  /** There is no election to win. */
+  /** Resets the election state while no election is needed. */
   private rest(master: KnownNode | null): void {
     const { context, election, manualFailover, group, placement } = this.parts;
     const isFast = context.values['cluster-election-delay'] === 'fast';
     this.awaitsConsent = false;
-    // A master that acknowledges writes again has asked its group after this replica, so the attempt is worthless.
+    // Discard the attempt: a master that acknowledges writes again has obtained its group's consent after this replica did.
     if (group.isEnabled || isFast) election.candidacy.reset();
     if (!manualFailover.isRefused) election.clearReason();
     if (isFast && master?.health === 'suspected') placement.compare(master);
@@ -154,14 +157,14 @@ export class Candidate {
     return this.parts.fitness.hasFailed(master) || this.isForced(master);
   }
 
-  /** The masters are asked to vote although they do not hold this replica's master to have failed. */
+  /** Whether the masters are asked to vote although this replica's master is not marked as FAIL. */
   private isForced(master: KnownNode): boolean {
     return this.parts.manualFailover.isReady || this.parts.fitness.isUnable(master);
   }
 
   /**
-   * The election begins without a delay, unless the master answers and may be about to recover. A replica without data gives
-   * the others time to make themselves known.
+   * Whether the election starts without a delay. The delay stays if the master still responds and may recover, and for a replica without
+   * data, so that better replicas have time to announce themselves.
    */
   private isFast(master: KnownNode): boolean {
     const { context, lineage, fitness } = this.parts;
@@ -170,7 +173,7 @@ export class Candidate {
     return (fitness.hasFailed(master) || fitness.isOutOfReach) && lineage.offset > 0;
   }
 
-  /** Takes a step. Returns the next deadline; null: another step is due now. */
+  /** Executes one election step. Returns the next deadline, or null if another step is due now. */
   private take(step: CandidateStep, master: KnownNode, isManual: boolean): number | null {
     const { context, messenger, lineage, events } = this.parts;
     const { log } = context;
@@ -186,8 +189,8 @@ export class Candidate {
         events.publish({ kind: 'delayed', master: peerReference(master), forMs: step.delayMs });
         messenger.broadcastPongToReplicas();
         this.parts.consent.reset();
-        // A master that is still asking its group is not disturbed before the end of the delay. Nor are other replicas
-        // that have more data, if this one knows of them.
+        // Request consent early only if that disturbs neither a master that is still asking its group, nor a known replica with more data.
+        // Otherwise wait for the end of the delay.
         if (!isManual && !this.parts.fitness.isUnable(master) && !this.isFast(master))
           this.parts.consent.ask('master-failed');
         return null;
@@ -208,7 +211,7 @@ export class Candidate {
     const { context, election } = this.parts;
     switch (why) {
       case 'delay':
-        // Every election begins with a delay, which is in the log already.
+        // Every election starts with a delay, which has already been logged.
         if (this.parts.consent.refusal === null) election.setReason({ cause: 'own-candidacy', why });
         return;
       case 'expired':
@@ -222,8 +225,8 @@ export class Candidate {
   }
 
   /**
-   * Asks for votes if the durable group agrees. Returns the next deadline; null: another step is due now.
-   * @param openEpoch the epoch of an earlier request, to repeat it; null: a new epoch
+   * Requests votes if the durable group consents. Returns the next deadline, or null if another step is due now.
+   * @param openEpoch the epoch of an earlier request to repeat; null starts a new epoch
    */
   private ask(master: KnownNode, isManual: boolean, openEpoch: Epoch | null): number | null {
     const { context, election, manualFailover, consent, group } = this.parts;
@@ -258,7 +261,7 @@ export class Candidate {
     }
   }
 
-  /** The other members notice a silent machine a moment sooner or later than this one. */
+  /** Retry soon if the master's machine is silent, because the other members may notice that slightly later than this one. */
   private nextQuestionToGroupMs(): number {
     const {
       context: { nowMs },
@@ -272,8 +275,8 @@ export class Candidate {
     const { context, election, messenger, events } = this.parts;
     const { view, store, log, nowMs } = context;
     const { candidacy } = election;
-    // The news of the failure may still be on its way to some voters. On the same connection it arrives before the
-    // request. An old failure is not repeated, because the voters may know better.
+    // Some voters may not have received the FAIL message yet. Resending it on the same connection makes it arrive before the vote request.
+    // An old FAIL is not resent, because the voters may have newer information.
     const isFast = this.isFast(master);
     const isForced = this.isForced(master);
     if (isFast && !isForced && nowMs - master.failedAtMs < context.nodeTimeoutMs)
@@ -283,9 +286,8 @@ export class Candidate {
       messenger.requestVotes(isForced, candidacy.voters);
       return true;
     }
-    // The replica uses up its own vote of that epoch, although replicas cannot vote. Otherwise it could vote as a
-    // master in the same epoch after its promotion, and for the other candidate both this node and its former master
-    // would have counted.
+    // The replica spends its own vote for this epoch, although replicas cannot vote. Otherwise it could vote in the same epoch after its
+    // promotion, and a rival would get two votes from this shard: this node's and its former master's.
     const epoch = view.ledger.stand(VOTE_SUBJECT, view.myself.id);
     if (epoch === null) {
       this.publishHold(master, { cause: 'epochs-exhausted' });
@@ -293,8 +295,8 @@ export class Candidate {
     }
     candidacy.asked(epoch, nowMs);
     log.notice(`Starting a failover election for epoch ${epoch}.`);
-    // The request may leave before the epoch is on disk: after a crash this node is a replica, which has no vote, and the
-    // masters that have voted for it vote for nobody else in this epoch.
+    // The request may be sent before the epoch is on disk. After a crash this node is a replica, which has no vote, and the masters that
+    // voted for it vote for nobody else in this epoch.
     if (isFast) messenger.requestVotes(isForced);
     store.saveBinding();
     if (!isFast) messenger.requestVotes(isForced);

@@ -1,6 +1,6 @@
 /**
- * The interface between CLUSTER's subcommands and the node. The subcommand has checked its arguments. The node saves
- * each change before it tells another node or the client.
+ * The interface through which CLUSTER's subcommands act on the node. The subcommands validate their arguments first. The node saves each
+ * change before it notifies another node or replies to the client.
  */
 import type { Payload } from '../base/resp/payload.js';
 import type { Epoch } from '../failover/epoch.js';
@@ -35,29 +35,31 @@ export interface MessageCounts {
 export interface ClusterActions {
   readonly view: ClusterView;
   readonly history: FailoverHistory;
-  /** This node's replication offset, as the other nodes know it; 0: a replica without data of its shard. */
+  /** This node's replication offset as announced to other nodes; 0 for a replica without data of its shard. */
   readonly offset: number;
 
-  /** How many changes have been made that a reply must wait for. */
+  /** Counts the configuration changes that must be on disk before a reply is sent. */
   readonly changesToSave: number;
-  /** Calls back when all these changes are on disk. */
+  /** Calls back when all changes counted by `changesToSave` are on disk. */
   whenSaved(run: () => void): void;
 
-  /** Begins a handshake, unless there is one with that address. */
+  /** Starts a handshake, unless one with that address is in progress. */
   meet(host: string, port: number, busPort: number): void;
   /** Removes a node, and ignores gossip about it for a minute. */
   forget(node: KnownNode): void;
   isForgotten(id: string): boolean;
-  /** Whether this node may give up the data of its shard now. If not, it is saving them to a file. */
+  /** Whether this node may discard its shard's data now. False while it is still saving them to a file. */
   mayLeaveShard(): boolean;
   /** Makes this node a replica of another one. */
   replicate(master: KnownNode): void;
   /**
    * Makes this replica take over from its master.
-   * @param acceptsLoss even if acknowledged writes are lost by it
+   * @param acceptsLoss proceed even if acknowledged writes are lost
    */
   failOver(kind: ManualFailoverKind, acceptsLoss?: boolean): void;
-  /** Forgets the cluster; `hard`: takes a new id and epoch 0 as well. The caller has emptied a replica's dataset. */
+  /**
+   * CLUSTER RESET: forgets the cluster. With `hard` the node also gets a new id and epoch 0. The caller has emptied a replica's dataset.
+   */
   reset(hard: boolean): void;
 
   /** Sets the owner of slots, whether or not they have one. */
@@ -67,7 +69,7 @@ export interface ClusterActions {
   setImporting(slot: Slot, source: KnownNode): void;
   /** Ends the migration or the import of a slot. Its owner stays. */
   setStable(slot: Slot): void;
-  /** Tells the replicas that this master is about to take a slot that it imports. */
+  /** Notifies the replicas that this master is about to become the owner of a slot that it imports. */
   announceTaking(slot: Slot): void;
   /** CLUSTER SETSLOT NODE. It can raise this node's epoch, or make the node a replica. */
   setSlotOwner(slot: Slot, owner: KnownNode): void;
@@ -76,15 +78,15 @@ export interface ClusterActions {
   readonly openSlots: OpenSlots;
   readonly confirmation: GroupConfirmation;
   readonly disputes: SlotDisputes;
-  /** Moves whole slots with their keys. */
+  /** Atomic slot migration: moves entire slots with their keys. */
   readonly slotMigrations: SlotMigrations;
 
-  /** Takes a greater configuration epoch without an election; null if this node's is the greatest already. */
+  /** Raises this node's config epoch without an election. Returns null if it is already the highest. */
   bumpEpoch(): Epoch | null;
   setConfigEpoch(epoch: Epoch): void;
   /** Writes nodes.conf synchronously. Returns the error text, or null. */
   saveConfiguration(): string | null;
-  /** How many masters have recently reported that this node is down. */
+  /** How many masters have recently reported the given node as down. */
   failureReportsAbout(node: KnownNode): number;
 
   /** Sends a message to the other nodes for their subscribers; `sharded`: only to the nodes of this shard. */
@@ -98,6 +100,6 @@ export interface ClusterActions {
   killLinks(direction: 'to' | 'from' | 'all', node: KnownNode): void;
   /** DEBUG DROP-CLUSTER-PACKET-FILTER: the type number to drop; null: drops nothing. */
   dropMessagesOfType(type: number | null): void;
-  /** Why this replica does not start, or has not won, an election; null: there is no reason. */
+  /** Why this replica has not started or not won an election; null if nothing blocks it. */
   readonly reasonNotFailingOver: string | null;
 }

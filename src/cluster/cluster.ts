@@ -1,8 +1,8 @@
 /**
- * One node of a cluster: composes the parts of this folder, starts and stops them, and runs their due work.
+ * One node of a cluster: wires up the components in this directory, starts and stops them, and runs their due work.
  *
- * There is no periodic tick. After every event (a message, a closed link, a command) all due work runs at the end of
- * the same turn of the event loop, and again when the earliest deadline comes.
+ * There is no periodic tick. After every event (a message, a closed link, a command) all due work runs at the end of the same turn of the
+ * event loop, and again at the earliest deadline.
  */
 import type { DirectiveName } from '../base/config/directives/index.js';
 import type { Connection } from '../base/platform/platform.js';
@@ -38,7 +38,7 @@ export interface ClusterParts {
   readonly nodes: OpenedNodes;
 }
 
-/** Directives that can make work due earlier. */
+/** Directives whose change can make a deadline earlier. */
 const RULES: readonly DirectiveName[] = [
   'cluster-node-timeout',
   'cluster-ping-interval',
@@ -113,7 +113,7 @@ export class Cluster implements BusHandler {
     this.register();
   }
 
-  /** For the CLUSTER commands. */
+  /** The interface for the CLUSTER commands. */
   get actions(): ClusterActions {
     return this.parts.actions;
   }
@@ -122,7 +122,7 @@ export class Cluster implements BusHandler {
     return this.parts.forcedSlots;
   }
 
-  /** The slots that the data of this replica have; null for a master, and without shard elections. */
+  /** The shard's slots according to this replica's replicated data; null on a master, and without shard elections. */
   get replicatedSlots(): SlotSet | null {
     return this.view.myself.isMaster ? null : this.parts.committedSlots.slots;
   }
@@ -131,7 +131,7 @@ export class Cluster implements BusHandler {
     return this.parts.events;
   }
 
-  /** This node became a replica or a master. */
+  /** Called when this node has become a replica or a master. */
   roleChanged(): void {
     this.parts.shardRole.roleChanged();
     this.parts.confirmation.roleChanged();
@@ -165,7 +165,7 @@ export class Cluster implements BusHandler {
     };
     this.replication.handOverWay = this.parts.handOver;
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
-    // nodes.conf must not be written before the lock is taken. The start writes it then.
+    // nodes.conf must not be written before its lock is held. `start` writes it after taking the lock.
     server.config.follow(ANNOUNCED, () => {
       if (this.hasLock) this.store.save();
     });
@@ -183,12 +183,12 @@ export class Cluster implements BusHandler {
 
   /**
    * Joins the cluster, after the dataset has been loaded.
-   * @param done gets null, or the line for the log if the node cannot start
+   * @param done receives null, or the error to log if the node cannot start
    */
   start(done: (problem: string | null) => void): void {
     this.lock.take((problem) => {
       this.hasLock = problem === null;
-      // Without this check a node that cannot write the file would start, and end at the first change.
+      // Write nodes.conf now, because otherwise a node that cannot write it would start and then exit at the first change.
       const refusal = problem === null ? this.store.saveNow() : null;
       if (refusal !== null) done(`Fatal: can't update cluster config file. (${refusal})`);
       else if (problem !== null) done(problem);
@@ -212,7 +212,7 @@ export class Cluster implements BusHandler {
     });
   }
 
-  /** Leaves the bus. Messages that wait for the disk are not sent. */
+  /** Leaves the bus. Messages that are waiting for a write of nodes.conf are dropped. */
   close(): void {
     this.scheduler.close();
     this.parts.standstill.close();
@@ -261,7 +261,7 @@ export class Cluster implements BusHandler {
     );
   }
 
-  /** Returns the next deadline. */
+  /** Runs the due work of all components. Returns the next deadline. */
   private runDue(): number {
     this.server.beginTurn();
     const { nowMs } = this.context;
@@ -284,7 +284,7 @@ export class Cluster implements BusHandler {
     const handOverMs = handOver.runDue(nowMs);
     const migrationMs = this.migration.run(nowMs);
     const broadcastMs = this.parts.messenger.runDue(nowMs);
-    // This is the end of a turn already. Without this call the bus would write at the end of the next one.
+    // This code already runs at the end of a turn, so without an explicit flush the bus would write one turn later.
     this.bus.flush();
     this.server.scheduleTurnEnd();
     return Math.min(

@@ -1,8 +1,8 @@
 /**
- * `cluster-down-when-refused`: finds masters whose processes have died, before the node timeout. It collects the evidence
- * from the links of the bus and the testimonies of the replicas. The rules are in failover/early-suspicion.ts.
+ * `cluster-down-when-refused`: detects dead master processes before the node timeout. The evidence is refused bus connections, plus the
+ * replicas' reports that they have lost their master. The rules are in failover/early-suspicion.ts.
  *
- * Only masters do this, because only their suspicions count. Replicas learn the result from the FAIL message.
+ * Only masters run this, because only their suspicions count. Replicas learn the result from the FAIL message.
  */
 import { EarlySuspicion } from '../failover/early-suspicion.js';
 import { toNodeId } from '../failover/identity.js';
@@ -12,7 +12,7 @@ import { peerReference, type FailoverEventPublisher } from './events.js';
 import { ReplicaWitness, type WitnessParts } from './replica-witness.js';
 import type { KnownNode } from './view/node.js';
 
-/** The questions to the replicas of one master about one piece of evidence. */
+/** The probes sent to a master's replicas during one period in which the master refuses connections. */
 interface Inquiry {
   readonly evidenceSinceMs: number;
   readonly witnesses: Map<KnownNode, ReplicaWitness>;
@@ -25,7 +25,7 @@ export interface DeadMastersParts extends WitnessParts {
 export class DeadMasters {
   private readonly evidence = new WeakMap<KnownNode, RefusedConnections>();
   private readonly inquiries = new Map<KnownNode, Inquiry>();
-  /** By the id of the shard. */
+  /** The early-suspicion state of each shard, by shard id. */
   private readonly rules = new Map<string, EarlySuspicion>();
 
   constructor(private readonly parts: DeadMastersParts) {
@@ -46,12 +46,12 @@ export class DeadMasters {
     return evidence;
   }
 
-  /** The wait before the next attempt to connect to a node; null if the usual wait applies. */
+  /** The delay before the next attempt to connect to a node; null if the default delay applies. */
   quickRetryMs(node: KnownNode): number | null {
     return this.isWatched(node) ? this.evidenceOf(node).quickRetryMs : null;
   }
 
-  /** Asks the replicas of a master that refuses connections. Returns `dead`, or the next deadline. */
+  /** Probes the replicas of a master that refuses connections. Returns `dead`, or the next deadline. */
   check(node: KnownNode, nowMs: number): 'dead' | number {
     const sinceMs = this.isWatched(node) ? this.evidenceOf(node).sinceMs : null;
     if (this.inquiries.get(node)?.evidenceSinceMs !== sinceMs) this.endInquiry(node);
@@ -116,8 +116,8 @@ export class DeadMasters {
     const isEarly = this.evidenceOf(former).hasBegun && nowMs - former.pingSentMs < nodeTimeoutMs;
     if (!this.isEnabled || !isEarly) return;
     this.ruleOf(former).noteFailover(nowMs);
-    // The pause between two votes lets a winner make itself known, which has happened. The node may be master again, and
-    // die again, long before that pause ends.
+    // The pause between two votes only lets the winner announce itself, which it has done. Clear it, because the node may become master and
+    // die again before the pause ends.
     former.lastVote = null;
   }
 }

@@ -20,19 +20,19 @@ export class ElectionAttempt {
     this.current = this.standard;
   }
 
-  /** When to ask for votes, and the votes received. */
+  /** The state machine that times the vote requests and counts the votes. */
   get candidacy(): Candidacy {
     return this.current;
   }
 
-  /** Chooses the delays of the next attempt. An attempt that has asked for votes goes on with its own. */
+  /** Chooses the delays for the next attempt. An attempt that has already requested votes keeps its delays. */
   useDelays(delays: 'standard' | 'fast'): void {
     if (this[delays] === this.current || this.current.epoch !== null) return;
     this.current.reset();
     this.current = this[delays];
   }
 
-  /** For CLUSTER INFO; null: there is no reason. */
+  /** Why this replica is not failing over, for CLUSTER INFO; null if nothing blocks it. */
   get reason(): string | null {
     return this.hold === null ? null : describeHold(this.hold);
   }
@@ -43,7 +43,7 @@ export class ElectionAttempt {
     this.clearReason();
   }
 
-  /** The master has not failed, or this node is a master: there is no election to win. */
+  /** Called when no election is needed, because the master has not failed or this node is a master. */
   clearReason(): void {
     this.hold = null;
     this.publishedKind = null;
@@ -54,8 +54,8 @@ export class ElectionAttempt {
   }
 
   /**
-   * Sets a reason that is to be published once. Returns false if the last published reason was of the same kind,
-   * because the numbers in it change all the time.
+   * Sets the reason for not failing over, and returns whether to publish it. Only the kind is compared with the last published reason,
+   * because the numbers in a reason change constantly.
    */
   setPublishedReason(reason: HoldReason): boolean {
     this.hold = reason;

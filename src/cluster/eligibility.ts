@@ -1,4 +1,4 @@
-/** Whether this replica may stand for election, by its settings, its links and its data. */
+/** Decides whether this replica may run for election, based on its settings, its links and its data. */
 import type { HoldReason } from '../failover/events.js';
 import type { ReplicaRefusal } from '../failover/replica-ranking.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
@@ -14,11 +14,11 @@ export class Eligibility {
     private readonly lineage: Lineage,
     private readonly group: DurableGroup,
     private readonly guard: Pick<LastCopyGuard, 'isRefusing' | 'isOn'>,
-    /** The shard has keys of slots that it is about to own. */
+    /** Whether the shard holds keys of slots that it is about to own. */
     private readonly isImporting: () => boolean,
   ) {}
 
-  /** Why this replica may not stand; null: it may. A manual failover ignores the settings and the age of the data. */
+  /** Why this replica may not run for election; null if it may. A manual failover ignores the settings and the age of the data. */
   obstacle(master: KnownNode, isManual: boolean): HoldReason | null {
     if (master.slots.size === 0 && !this.isImporting())
       return { cause: 'own-candidacy', why: 'master-without-slots' };
@@ -37,8 +37,8 @@ export class Eligibility {
   }
 
   /**
-   * This replica cannot get a majority, and another one may. A master that has voted refuses the other replicas of the shard
-   * for twice the node timeout, so each hopeless attempt would take a vote from them.
+   * Whether this replica cannot reach a majority while another replica might. A master that has voted refuses the shard's other replicas
+   * for twice the node timeout, so each hopeless attempt would cost them a vote.
    */
   private wouldSpoilElection(master: KnownNode): boolean {
     const { myself } = this.context.view;
@@ -60,7 +60,7 @@ export class Eligibility {
     return beyondMs > limitMs ? { kind: 'master-link-down', forMs: beyondMs, limitMs } : null;
   }
 
-  /** Another working replica has data of this shard, or has sent no message since this process started. */
+  /** Whether another working replica has data of this shard, or has not been heard from since this process started. */
   private isDataElsewhere(master: KnownNode): boolean {
     for (const node of master.replicas) {
       if (node === this.context.view.myself || !node.isUsable) continue;

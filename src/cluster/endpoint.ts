@@ -11,17 +11,17 @@ import { clientPort } from './view/ports.js';
 
 export type EndpointType = 'ip' | 'hostname' | 'unknown-endpoint';
 
-/** Stands for the host name of a node without one. */
+/** The placeholder for a node without a host name. */
 const NO_HOSTNAME = '?';
 
-/** The numeric address of a node for a client. A node of Valkey may announce one for each version of IP. */
+/** The IP address that a client should use for a node. A Valkey node may announce separate IPv4 and IPv6 addresses. */
 export function endpointIp({ forClients, host }: KnownNode, { connection }: Client): string {
   if (forClients === null) return host;
   const usesIpv6 = /^[^.]*:[^.]*$/.test(connection?.remoteAddress ?? '');
   return (usesIpv6 ? forClients.ipv6 : forClients.ipv4) ?? host;
 }
 
-/** The port of a node for a client that uses TLS, or does not. 0: the node has none. */
+/** The TLS or plain port that a client should use for a node; 0 if the node has none. */
 export function endpointPort(node: KnownNode, view: ClusterView, isTls: boolean): number {
   return (isTls ? node.forClients?.tlsPort : node.forClients?.port) ?? clientPort(node, view, isTls);
 }

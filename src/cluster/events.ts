@@ -1,7 +1,6 @@
 /**
- * Publishes the steps of a failover: to the log in the words of Redis Cluster, to listeners in this process, and to
- * clients: all on the channel `__vedette__:failover`, and under the names that sentinels use (sentinel-messages.ts).
- * Sentinel emits the same events.
+ * Publishes the steps of a failover: to the log in Redis Cluster's wording, to listeners in this process, and to clients. Clients get all
+ * steps on the channel `__vedette__:failover`, and also on Sentinel's channels (sentinel-messages.ts). Sentinel emits the same events.
  */
 import { EventEmitter } from 'eventemitter3';
 import { describeChain } from '../failover/early-suspicion.js';
@@ -50,7 +49,7 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
   ) {
     super();
     this.on('failover', (event) => {
-      // A master without slots is not replaced.
+      // Keep masters without slots out of the history, because they are never failed over.
       const isIdle =
         (event.kind === 'suspected' || event.kind === 'confirmed') &&
         view.find(toNodeId(event.master.name))?.slots.size === 0;
@@ -61,7 +60,7 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
   publish(occurrence: FailoverOccurrence): void {
     const { level, line, message } = render(occurrence);
     if (this.log.hasFields === true) {
-      // Programs read such a log, so it also has the steps for which Redis writes no line.
+      // Structured logs are read by programs, so they also get the steps for which Redis writes no line.
       const fields = logFieldsOf(occurrence, this.view.currentEpoch);
       this.log[level === 'debug' ? 'notice' : level](line ?? message ?? occurrence.kind, fields);
     } else if (line !== null) this.log[level](line);
@@ -77,7 +76,7 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
     });
   }
 
-  /** Another node tells that a majority holds this one to have failed. That node has published the event as its own. */
+  /** Publishes `+odown` for a failure that another node has reported. That node has already published the failover event. */
   publishReport(failed: KnownNode, reporter: KnownNode): void {
     if (!failed.isMaster) return;
     const { shardId, host, port } = failed;
@@ -88,7 +87,7 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
     return this.view.find(toNodeId(nodeId))?.shardId ?? nodeId;
   }
 
-  /** A master has taken over the slots of another one. */
+  /** Publishes that a master has taken over the slots of another. */
   publishSwitch(from: KnownNode, to: KnownNode): void {
     this.publish({
       kind: 'switched',
@@ -99,12 +98,12 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
   }
 }
 
-/** A node in an event. */
+/** Describes a node for a failover event. */
 export function peerReference(node: KnownNode): PeerReference {
   return { role: node.isMaster ? 'master' : 'replica', name: node.id, host: node.host, port: node.port };
 }
 
-/** A node in an event, with the master of its shard. */
+/** Describes a node and the master of its shard for a failover event. */
 export function peerAndMaster(node: KnownNode): {
   readonly master: PeerReference;
   readonly peer: PeerReference;
@@ -192,7 +191,7 @@ function render(event: FailoverOccurrence): Rendering {
   }
 }
 
-/** Why this replica does not start, or has not won, an election. Texts that Redis has are Redis's. */
+/** Explains why this replica has not started or not won an election, in Redis's wording where Redis has one. */
 export function describeHold(reason: HoldReason): string {
   switch (reason.cause) {
     case 'no-good-replica': {

@@ -1,9 +1,9 @@
 /**
- * Failure detection: sends PINGs, suspects nodes that do not answer (PFAIL), collects the reports of the other
- * masters, and marks a node as failed when a majority agrees (FAIL).
+ * Failure detection: sends PINGs, suspects nodes that do not respond (PFAIL), collects the reports of the other masters, and marks a node
+ * as failed when a majority agrees (FAIL).
  *
- * The rules are in failover/. A new suspicion goes to the other masters at once. Only an answer to this node's own
- * PING ends a suspicion.
+ * The rules are in failover/. A new suspicion is sent to the other masters immediately. Only a PONG to this node's own PING clears a
+ * suspicion.
  */
 import { Agreement, FailureReports } from '../failover/agreement.js';
 import type { Randomness } from '../base/platform/platform.js';
@@ -21,16 +21,22 @@ import type { KnownNode } from './view/node.js';
 /** At this interval one node gets an extra PING: of a few random ones, the one with the oldest PONG. */
 const SAMPLE_INTERVAL_MS = 1000;
 const SAMPLE_SIZE = 5;
-/** With shard elections the samples are enough for the nodes of other shards. One that they miss for so many rounds gets a PING. */
+/**
+ * With shard elections, nodes of other shards are pinged only by random sampling. A node that the sampling misses for this many rounds gets
+ * a PING anyway.
+ */
 const UNSAMPLED_ROUNDS = 3;
-/** PINGs are most of the cost of a node that no application uses, so it sends them this many times less often. */
+/** An idle node sends PINGs this many times less often, because they are most of its cost. */
 const IDLE_FACTOR = 8;
 /**
- * Redis checks its nodes every 100 ms (clusterCron), so that a shorter timeout has no effect there. Here it would
- * make nodes suspect each other during a round trip, and send PINGs without a pause.
+ * The lower limit for the node timeout. Redis checks its nodes every 100 ms (clusterCron), so a shorter timeout has no effect there. Here
+ * it would make nodes suspect each other within one round trip, and send PINGs continuously.
  */
 const SHORTEST_TIMEOUT_MS = 100;
-/** A master that has failed before its timeout, and answers again, stays failed for this time at most. An election is over by then. */
+/**
+ * A master that was marked as FAIL before its timeout, and responds again, keeps the mark for at most this long. Any election is over by
+ * then.
+ */
 const EARLY_FAILURE_MS = 5000;
 
 /** The reports of the masters about one node, and whether a majority has agreed. */
@@ -39,9 +45,9 @@ interface FailureRecord {
   readonly agreement: Agreement;
   /** The failure was agreed upon before this node's timeout, by `cluster-down-when-refused`. */
   isEarly: boolean;
-  /** The masters that have taken their mark of the failure back, while this node still does not reach the failed one. */
+  /** The masters that have retracted their failure report, while this node still cannot reach the failed node. */
   readonly deniers: Set<KnownNode>;
-  /** Since when most voters have reported this replica's master, although it answers here. */
+  /** Since when a majority of the voters has reported this replica's master as down, although it responds to this node. */
   reportedSinceMs: number;
 }
 
@@ -54,7 +60,7 @@ export interface FailureDetectorParts {
   readonly deadMasters: DeadMasters;
   readonly silence: MasterSilence;
   readonly random: Randomness;
-  /** The node shares its machine with other shards, and neither a command nor a change of the cluster has come for some seconds. */
+  /** Whether this node shares its machine with other shards, and has seen no command and no cluster change for some seconds. */
   readonly isIdle: () => boolean;
 }
 
@@ -98,33 +104,39 @@ export class FailureDetector {
     return configured === 0 ? Math.floor(this.timeoutMs / 2) : configured;
   }
 
-  /** A shard that elects by itself has its own heartbeats, and any change of its state ends the idleness. */
+  /**
+   * The factor by which an idle node stretches its PING intervals. That is safe with shard elections, because the shard has its own
+   * heartbeats, and any state change ends the idleness.
+   */
   private get slowdown(): number {
     const { view, values } = this.parts.context;
     const maySlowDown = view.electsInShard && values['cluster-ping-interval'] === 0;
     return maySlowDown && this.parts.isIdle() ? IDLE_FACTOR : 1;
   }
 
-  /** No failover of this shard depends on such a node, so a node's traffic need not grow with the size of the cluster. */
+  /**
+   * Whether a node gets only the randomly sampled PINGs. No failover of this shard depends on it, and this keeps the traffic per node from
+   * growing with the cluster.
+   */
   private isOnlySampled({ shardId, isMaster, health }: KnownNode): boolean {
     const { view, values } = this.parts.context;
     if (!view.electsInShard || values['cluster-ping-interval'] !== 0 || health !== 'alive') return false;
     return shardId !== view.myself.shardId && (!isMaster || view.areAllSlotsClaimed);
   }
 
-  /** Another node does not reach this one. */
+  /** Pings a rarely pinged node that another node has reported as unreachable. */
   verify(node: KnownNode): void {
     if (this.isOnlySampled(node) && node.pingSentMs === 0) this.ping(node);
   }
 
-  /** The connection to the node broke. The node owes an answer from now on. */
+  /** Called when the connection to a node breaks. From now on the node is treated as if a PING to it were pending. */
   linkBroken(node: KnownNode, error: Error | null): void {
     const { context, suspicions, deadMasters } = this.parts;
     if (node.membership === 'member') suspicions.pingPending(node);
     deadMasters.evidenceOf(node).lost(context.nowMs, isConnectionRefused(error));
   }
 
-  /** The node answered this node's PING. */
+  /** Handles a node's PONG to this node's PING. */
   pongReceived(node: KnownNode): void {
     const { context, events, suspicions } = this.parts;
     suspicions.pongReceived(node);
@@ -136,12 +148,12 @@ export class FailureDetector {
     } else if (node.health === 'failed') this.clearFailure(node);
   }
 
-  /** Gossip tells of a recent PONG from the node, so that this node need not ping it so soon. */
+  /** Handles gossip about a recent PONG from a node, which postpones this node's next PING to it. */
   pongReported(node: KnownNode, pongReceivedMs: number): void {
     const { nowMs, view, values } = this.parts.context;
-    // The rare PINGs also repair what this node knows about the other one's role and slots.
+    // Do not postpone the already rare PINGs, because they also refresh this node's view of the other's role and slots.
     if (view.electsInShard) return;
-    // Others may still reach a master that is cut off from its replicas, and so can acknowledge nothing.
+    // Other nodes may still reach a master that is cut off from its replicas and so cannot acknowledge writes.
     const mustNoticeCut =
       values['min-replicas-to-acknowledge'] > 0 && values['cluster-election-delay'] === 'fast';
     if (mustNoticeCut && node === view.myself.master) return;
@@ -165,8 +177,9 @@ export class FailureDetector {
   }
 
   /**
-   * A master that is cut off from the voters serves nobody, although its replicas reach it. FAIL is sent only once, so the replicas of a
-   * durable shard also go by the reports. They wait as long as the voters keep the mark of a master that is back.
+   * Lets a replica of a durable shard mark its master as FAIL from the voters' reports, because the FAIL message is sent only once. A
+   * master that is cut off from the voters serves nobody, even if its replicas reach it. The replica first waits for as long as the voters
+   * keep the FAIL mark of a master that has returned.
    */
   private joinVoters(reporter: KnownNode, node: KnownNode): void {
     const { nowMs, view, values, log } = this.parts.context;
@@ -194,14 +207,14 @@ export class FailureDetector {
     const { reports, deniers } = record;
     if (record.reportedSinceMs !== Infinity && !this.isReportedByVoters(node))
       record.reportedSinceMs = Infinity;
-    // Earlier gossip may be from before the failure.
+    // Ignore retractions during the first node timeout, because that gossip may predate the failure.
     if (node.health === 'failed' && nowMs - node.failedAtMs > this.timeoutMs) deniers.add(reporter);
     if (!reports.has(reporter.id, nowMs)) return;
     reports.withdraw(reporter.id);
     log.verbose(`Node ${describeNode(reporter)} reported node ${describeNode(node)} is back online.`);
   }
 
-  /** The node is marked as failed here, but a master reaches it again, and so votes for none of its replicas. */
+  /** Whether a node is marked as FAIL here although some master reaches it again, and so would vote for none of its replicas. */
   isFailureDenied(node: KnownNode): boolean {
     if (node.health !== 'failed') return false;
     return [...this.recordOf(node).deniers].some(({ health, slots }) => health === 'alive' && slots.size > 0);
@@ -236,7 +249,10 @@ export class FailureDetector {
     return Math.min(nextMs, this.checkMachineOfMaster(nowMs));
   }
 
-  /** A replica suspects its master when the whole machine is silent, unless the bus has brought a message since. Returns the next deadline. */
+  /**
+   * Suspects this replica's master if its entire machine is silent, unless a bus message has arrived from it since. Returns the next
+   * deadline.
+   */
   private checkMachineOfMaster(nowMs: number): number {
     const { context, silence } = this.parts;
     const { master } = context.view.myself;
@@ -274,7 +290,7 @@ export class FailureDetector {
     return Math.max(deadlineMs, excusedUntilMs + toleranceMs);
   }
 
-  /** Without a connection the node owes an answer as if a PING had been sent. */
+  /** Pings a node. Without a connection the timeout starts as if a PING had been sent. */
   private ping(node: KnownNode): void {
     const { bus, messenger, suspicions } = this.parts;
     if (bus.isConnectedTo(node)) messenger.ping(node);
@@ -282,16 +298,16 @@ export class FailureDetector {
   }
 
   /**
-   * When to replace the link to a node that does not answer; Infinity: no PING is pending. A node that still sends
-   * messages on its own link gets more time, but not endlessly (as in Redis): after a crash of its machine, the node
-   * does not know the old link any more, and the PING may be lost.
+   * When to replace the link to a node that does not respond; Infinity if no PING is pending. A node that still sends on its own link gets
+   * more time, but not indefinitely as it would in Redis: after a crash of its machine the node no longer knows the old link, and the PING
+   * may be lost.
    */
   private linkReplacementMs(node: KnownNode): number {
     const link = this.parts.bus.linkTo(node);
     if (link === null || node.pingSentMs === 0) return Infinity;
     const halfMs = Math.max(Math.floor(this.timeoutMs / 2), SHORTEST_TIMEOUT_MS);
     const silenceEndMs = Math.min(node.dataReceivedMs + halfMs, node.pingSentMs + 2 * this.timeoutMs);
-    // A busy node keeps its link, whose break is the first evidence of its death.
+    // Keep the link to a busy node, because a break of that link would be the first evidence of its death.
     const overdueMs = this.excusedDeadlineMs(node, node.pingSentMs + halfMs, halfMs);
     return Math.max(link.createdAtMs + this.timeoutMs, overdueMs, silenceEndMs) + 1;
   }
@@ -300,7 +316,7 @@ export class FailureDetector {
     return this.sampledAtMs + this.slowdown * SAMPLE_INTERVAL_MS;
   }
 
-  /** Returns the time of the next sample. */
+  /** Pings a randomly sampled node if that is due. Returns the time of the next sample. */
   private sample(nowMs: number): number {
     if (nowMs < this.nextSampleMs) return this.nextSampleMs;
     this.sampledAtMs = nowMs;
@@ -350,14 +366,14 @@ export class FailureDetector {
     store.save();
   }
 
-  /** A master with slots stays failed for a while, because a replica may be taking over its slots. */
+  /** Clears the FAIL mark. A master with slots keeps it for a while, because a replica may be taking over its slots. */
   private clearFailure(node: KnownNode): void {
     const { context, events } = this.parts;
     const { nowMs, log, store } = context;
     const hasSlots = node.isMaster && node.slots.size > 0;
     const failureMs = Math.min(2 * this.timeoutMs, this.recordOf(node).isEarly ? EARLY_FAILURE_MS : Infinity);
     if (hasSlots && nowMs - node.failedAtMs <= failureMs) return;
-    // The voters may still be cut off from this replica's master. They tell of a failure only once.
+    // Keep the mark while the voters are still cut off from this replica's master, because they send FAIL only once.
     const { myself, size } = context.view;
     if (hasSlots && node === myself.master && this.reportsAbout(node) >= majorityOf(size)) return;
     const how = hasSlots

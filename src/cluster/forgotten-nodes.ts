@@ -1,4 +1,4 @@
-/** The nodes removed by CLUSTER FORGET. Gossip does not bring them back until their time is over. */
+/** The nodes removed by CLUSTER FORGET. Gossip cannot add them again until their ban expires. */
 import type { NodeId } from '../failover/identity.js';
 import type { ForgottenNode } from './bus/message.js';
 import type { NodeContext } from './node-context.js';
@@ -24,7 +24,7 @@ export class ForgottenNodes {
     this.untilMs.clear();
   }
 
-  /** The nodes with the rest of their time, for the extensions of a message. */
+  /** The forgotten nodes with the remaining time of their bans, for the extensions of a bus message. */
   list(): ForgottenNode[] {
     const { nowMs } = this.context;
     return [...this.untilMs]

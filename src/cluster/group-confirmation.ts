@@ -1,26 +1,26 @@
 /**
- * Delays a step of a slot move until the durable group of this shard has the records that precede it. Every replica that can
- * replace this master then knows of the step. A master that has been replaced without knowing it never takes the step.
+ * Delays a step of a slot move until this shard's durable group has committed the records that precede it. Every replica that can replace
+ * this master then knows of the step, and a master that was replaced without noticing never executes it.
  *
- * With shard elections the records are the only proof of who owns a slot. So a step also waits for a new record, which a replaced master
- * cannot commit, and for this master's fsync, because a power failure of all machines must not undo one half of a move.
+ * With shard elections the records are the only proof of who owns a slot. So a step also waits for a barrier record, which a replaced
+ * master cannot commit, and for this master's fsync, because a power failure of all machines must not undo one half of a move.
  */
 import type { Replication } from '../replication/replication.js';
 import type { ClusterView } from './view/cluster-view.js';
 import { BARRIER, type MoveRecords } from './move-records.js';
 
 interface Wait {
-  /** Null until the end of the turn, when the records are in the stream. */
+  /** The replication offset to wait for. Null until the end of the turn, when the records are in the stream. */
   offset: number | null;
   needsBarrier: boolean;
-  /** The log must be on disk up to here. Null until the end of the turn. */
+  /** The AOF must be synced up to this position. Null until the end of the turn. */
   logPosition: number | null;
   readonly run: () => void;
 }
 
 export class GroupConfirmation {
   private readonly waits = new Set<Wait>();
-  /** The end of the log when it was first seen with this number of records. */
+  /** The AOF position of the last fsync request, and the number of records at that time. */
   private logged = { changeCount: -1, position: 0 };
 
   constructor(
@@ -29,7 +29,7 @@ export class GroupConfirmation {
     private readonly records: MoveRecords,
   ) {}
 
-  /** False in a plain shard, and for a master that has no replica to replace it. */
+  /** Whether steps must wait at all. False in a non-durable shard, and for a master that no replica could replace. */
   get isNeeded(): boolean {
     const { group, replicas } = this.replication;
     return (
@@ -37,13 +37,13 @@ export class GroupConfirmation {
     );
   }
 
-  /** Whether enough members have the stream up to this offset. */
+  /** Whether a quorum of the group has the replication stream up to this offset. */
   hasReached(offset: number): boolean {
     return this.replication.acknowledged.hasReached(offset);
   }
 
   /**
-   * Calls back when the group has all writes and records of this turn; at once if no confirmation is needed.
+   * Calls back when the group has all writes and records of this turn, or immediately if no confirmation is needed.
    * @returns a function that cancels the wait
    */
   after(run: () => void): () => void {
@@ -55,7 +55,7 @@ export class GroupConfirmation {
     return this.add(run, 0);
   }
 
-  /** The offsets of the waits mean nothing in the history of another master. */
+  /** Drops the pending waits, because their offsets are meaningless in another master's history. */
   roleChanged(): void {
     if (this.view.electsInShard) this.waits.clear();
   }
@@ -95,7 +95,7 @@ export class GroupConfirmation {
     );
   }
 
-  /** Returns a position of the log after the last record. */
+  /** Requests an fsync if there are new records. Returns an AOF position after the last record. */
   private syncRecords(): number {
     const { changeCount } = this.records;
     if (changeCount !== this.logged.changeCount)

@@ -1,25 +1,25 @@
 /**
- * Asks the durable group of this replica's shard whether the replica may take over without losing an acknowledged
- * write, and keeps the answer until the votes are asked for.
+ * Asks the shard's durable group whether this replica can take over without losing an acknowledged write, and caches the response until the
+ * replica requests votes.
  *
- * The first question is sent while the replica waits for its election. It makes the group stop acknowledging the old
- * master. Another candidate may ask the group later, so the answer must be new when the votes are asked for.
+ * The first request is sent during the election delay, and makes the group stop acknowledging the old master. Another candidate may ask the
+ * group later, so the response must be fresh when votes are requested.
  */
 import type { CampaignCause } from '../failover/durable/steps.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { NodeContext } from './node-context.js';
 import type { WorkScheduler } from './work-scheduler.js';
 
-/** An older answer is asked for again. */
+/** A response older than this is requested again. */
 const VALID_MS = 100;
 
 export type Consent = 'given' | 'refused' | 'awaited';
 
 export class GroupConsent {
-  /** The group's reason against this replica in its latest answer; null without a reason or an answer. */
+  /** Why the group refused this replica in its latest response; null if it consented or has not responded. */
   refusal: string | null = null;
   private answeredAtMs = -Infinity;
-  /** The question that is under way; null: none. */
+  /** A token for the request in flight; null if there is none. */
   private question: object | null = null;
 
   constructor(
@@ -28,7 +28,7 @@ export class GroupConsent {
     private readonly scheduler: WorkScheduler,
   ) {}
 
-  /** Asks the group. The scheduler runs when the answer is there. */
+  /** Requests the group's consent, and wakes the scheduler when the response arrives. */
   ask(cause: CampaignCause): void {
     if (!this.group.isEnabled) return;
     const question = {};
@@ -42,7 +42,7 @@ export class GroupConsent {
     });
   }
 
-  /** The present answer. If there is none, the group is asked. */
+  /** Returns the current state of the consent, and sends a request if there is no fresh response. */
   get(cause: CampaignCause): Consent {
     if (!this.group.isEnabled) return 'given';
     if (this.question === null && !this.isNew) this.ask(cause);
@@ -50,12 +50,12 @@ export class GroupConsent {
     return this.refusal === null ? 'given' : 'refused';
   }
 
-  /** Makes the next {@link get} ask again. */
+  /** Makes the next {@link get} send a new request. */
   expire(): void {
     this.answeredAtMs = -Infinity;
   }
 
-  /** Forgets the answer and the question. */
+  /** Discards the response and any request in flight. */
   reset(): void {
     this.refusal = null;
     this.question = null;

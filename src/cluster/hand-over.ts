@@ -1,9 +1,8 @@
 /**
- * A master that is about to shut down lets a replica take over first. So its clients are redirected, and no write waits
- * for an election.
+ * Switchover at shutdown: a master lets a replica take over first, so that its clients are redirected and no write waits for an election.
  *
- * The master sends the replica the message with which a replica begins a manual failover. The replica then begins one
- * (manual-failover.ts). Stock servers ignore that message, so a stock replica gets the command CLUSTER FAILOVER.
+ * The master sends the replica an MFSTART message, which makes the replica start a manual failover (manual-failover.ts). Stock servers
+ * ignore an MFSTART from their master, so a stock replica gets the command CLUSTER FAILOVER instead.
  */
 import { GREATEST_HANDICAP } from '../base/config/directives/replication.js';
 import type { CommandLink } from '../client/command-link.js';
@@ -23,16 +22,17 @@ import type { KnownNode } from './view/node.js';
 import { replicationPortOf } from './view/ports.js';
 import type { WorkScheduler } from './work-scheduler.js';
 
-/** A replica that has not begun after this time is passed over. */
+/** A replica that has not started its failover after this time is skipped. */
 const ANSWER_MS = 500;
 /**
- * Masters that shut down together have elections in one epoch, and at most one of those is won. So a replica that has begun is
- * asked again after this time and up to as much more, and then after twice as long. Without a sign of another election it is only slow.
+ * Masters that shut down together cause elections in the same epoch, of which at most one succeeds. So the request to a replica that has
+ * started is repeated after this time plus a random jitter of up to the same, with doubling delays. Without a sign of a rival election the
+ * replica is assumed to be just slow.
  */
 const FIRST_REPEAT_MS = 300;
 /**
- * With slow disks such repeats end each other's elections. The masters would all leave without successors, and no majority could elect
- * any. So masters that know of each other take turns by their ids, and an election in its turn has this long.
+ * With slow disks the repeated requests would abort each other's elections, and all masters would exit without successors and without a
+ * majority to elect any. So masters that know of each other take turns in the order of their ids, and each turn lasts this long.
  */
 const TURN_MS = 2500;
 const TURN_CHECK_MS = 50;
@@ -53,10 +53,10 @@ interface Attempt {
   readonly asked: Set<KnownNode>;
   readonly links: CommandLink[];
   askedMs: number;
-  /** {@link HandOver.epochs} at the beginning. */
+  /** The value of {@link ClusterSwitchover.epochs} when the attempt started. */
   readonly epochs: string;
   repeatAfterMs: number;
-  /** The other masters were told of the pause. */
+  /** The other masters have been notified that this master has paused writes. */
   isAnnounced: boolean;
   hasRivals: boolean;
   isOver: boolean;
@@ -73,8 +73,7 @@ export class HandOver implements HandOverWay {
 
   /**
    * Lets the replica with the most data take over.
-   * @param done gets null when this node is a replica and waiting clients have been redirected; else why it is still
-   * the master
+   * @param done receives null once this node is a replica and waiting clients are redirected, or else the reason why it is still the master
    */
   begin(done: (problem: string | null) => void): void {
     const { context, scheduler, server } = this.parts;
@@ -97,7 +96,7 @@ export class HandOver implements HandOverWay {
     }
   }
 
-  /** Returns the next deadline. */
+  /** Advances the switchover. Returns the next deadline. */
   runDue(nowMs: number): number {
     const { attempt } = this;
     const { context, manualFailover, bus, messenger } = this.parts;
@@ -117,13 +116,13 @@ export class HandOver implements HandOverWay {
     const isContested = attempt.hasRivals || (!context.view.electsInShard && attempt.epochs !== this.epochs);
     if (hasBegun && !isContested && nowMs < attempt.askedMs + TURN_MS) return nowMs + TURN_CHECK_MS;
     if (hasBegun && rivals.some(({ id }) => id < context.view.myself.id)) {
-      // The replica's own time may end during this wait, which is not its fault.
+      // The replica's manual failover may time out during this wait, so it stays eligible for another try.
       attempt.asked.delete(successor);
       return nowMs + TURN_CHECK_MS;
     }
     const replica = hasBegun ? successor : this.bestReplica(attempt.asked);
     if (replica === null) return this.end('no replica can take over');
-    // An operator may have begun the failover.
+    // An operator may have started the failover, which then needs no first request.
     if (!hasBegun || attempt.askedMs !== -Infinity) this.ask(replica, attempt);
     if (hasBegun) attempt.repeatAfterMs *= 2;
     if (attempt.hasRivals && attempt.askedMs !== -Infinity) attempt.repeatAfterMs = TURN_MS;
@@ -160,14 +159,14 @@ export class HandOver implements HandOverWay {
     return Infinity;
   }
 
-  /** Changes when an election is won. */
+  /** The config epochs of all masters as one string, which changes whenever an election is won. */
   private get epochs(): string {
     return [...this.parts.context.view.nodes]
       .flatMap((node) => (node.isMaster ? [node.configEpoch] : []))
       .join();
   }
 
-  /** The other masters that are handing over. */
+  /** The other masters that are in a switchover. */
   private get rivals(): KnownNode[] {
     const { context, bus } = this.parts;
     if (context.view.electsInShard) return [];
@@ -176,7 +175,10 @@ export class HandOver implements HandOverWay {
     );
   }
 
-  /** False when the whole cluster is being stopped, so that no master waits for an election that cannot be won. */
+  /**
+   * Whether a majority of the masters is reachable. False when the entire cluster is stopping, so that no master waits for an election that
+   * cannot be won.
+   */
   private get hasVoters(): boolean {
     const { context, bus } = this.parts;
     const { view } = context;
@@ -189,7 +191,7 @@ export class HandOver implements HandOverWay {
     return voters >= majorityOf(view.size);
   }
 
-  /** The replica with the most data among the working ones. In a durable shard it must be a member. */
+  /** The working replica with the most data. In a durable shard it must be a member of the group. */
   private bestReplica(asked: ReadonlySet<KnownNode>): KnownNode | null {
     const { context, replication } = this.parts;
     const { group } = replication;
@@ -201,7 +203,7 @@ export class HandOver implements HandOverWay {
     for (const node of context.view.myself.replicas) {
       const sessions = this.sessionsOf(node);
       if (asked.has(node) || !node.isUsable || node.neverFailsOver || sessions.length === 0) continue;
-      // Each of these may be the node's, so the worst one counts.
+      // Any of these sessions may belong to the node, so judge it by the worst one.
       const mayLead = ({ isOnline, memberId }: ReplicaSession): boolean =>
         isOnline && (!group.isEnabled || members.some(({ id }) => id === memberId));
       const offset = sessions.reduce((least, { ackOffset }) => Math.min(least, ackOffset), Infinity);
@@ -218,7 +220,10 @@ export class HandOver implements HandOverWay {
     return best;
   }
 
-  /** The session of a replica. Stock replicas do not tell their ids, so behind NAT it is one of those that no node has. */
+  /**
+   * The replication sessions that may belong to a replica. Stock replicas do not send their node id, so behind NAT it can be any session
+   * that matches no node.
+   */
   private sessionsOf(replica: KnownNode): ReplicaSession[] {
     const { context, replication } = this.parts;
     const own = this.sessionOf(replica);

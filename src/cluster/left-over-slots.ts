@@ -1,9 +1,10 @@
 /**
- * Slots that stay with a replaced master of this durable shard. A replica that was away can have all data and win before the bus
- * has told it of its master's latest slots. The shard then has two masters, of which only one can lead the group.
+ * Claims the slots that are left with a replaced master of this durable shard. A replica that was away can have all data and win an
+ * election before the bus has informed it of its master's latest slots. The shard then has two masters, of which only one can lead the
+ * group.
  *
- * So the successor takes those slots too. A node with an old view may name slots that the shard has given away, so it first asks
- * all other masters, and leaves the slots that one of them claims.
+ * So the successor claims those slots too. A node with an outdated view may list slots that the shard has given away, so the successor
+ * first pings all other masters, and skips the slots that any of them claims.
  */
 import { hasAddress, localAddressesOf } from '../failover/durable/addresses.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
@@ -17,12 +18,12 @@ import { SlotSet } from './view/slots.js';
 
 interface Inquiry {
   readonly slots: SlotSet;
-  /** The nodes that have told their claims since it began. */
+  /** The nodes that have sent their slot claims since the check started. */
   readonly heard: Set<KnownNode>;
 }
 
 export class LeftOverSlots {
-  /** By the node that has named the slots. */
+  /** The pending checks, by the node that listed the slots. */
   private readonly inquiries = new Map<KnownNode, Inquiry>();
 
   constructor(
@@ -57,7 +58,7 @@ export class LeftOverSlots {
     const master = sender.isMaster ? sender : sender.master;
     if (!myself.isMaster || master === myself || master?.shardId !== myself.shardId) return false;
     if (!this.group.isEnabled || configEpoch >= myself.configEpoch) return false;
-    // Masters that have run without durable mode can share a shard id and have different data.
+    // Also compare addresses, because masters that have run without durable mode can share a shard id and have different data.
     const members = this.group.record?.members ?? [];
     const addresses = [...members, ...localAddressesOf(members)];
     const port = replicationPortOf(sender, view);
@@ -66,7 +67,7 @@ export class LeftOverSlots {
     );
   }
 
-  /** Those of the slots that neither this node nor another shard claims. */
+  /** The given slots that neither this node nor another shard claims. */
   private freeAmong(slots: SlotSet): SlotSet {
     const { view } = this.context;
     const { myself } = view;

@@ -18,13 +18,13 @@ import { replicationPortOf } from './view/ports.js';
 const SMALLEST_OFFSET = 1;
 
 export class Lineage {
-  /** This node has had the whole dataset of its present master at some time. */
+  /** This node has completed a synchronisation with its current master at some time. */
   private synchronised = false;
   /** The dataset was deleted for a snapshot that did not arrive completely. */
   private isIncomplete = false;
-  /** Up to this offset the present master had the same data when it took over. */
+  /** The offset up to which the current master had the same data as this node when it took over. */
   private sharedOffset = Infinity;
-  /** On a former master: when the last message arrived that its successor sent as a replica. 0: unknown. */
+  /** On a former master: when the last message arrived that its successor sent while still a replica; 0 if unknown. */
   private masterUntilMs = 0;
 
   constructor(
@@ -65,7 +65,7 @@ export class Lineage {
     return age ?? (masterUntilMs === 0 ? null : this.context.nowMs - masterUntilMs);
   }
 
-  /** Replication follows the present master, not a former one. */
+  /** Whether replication points at the current master, and not at a former one. */
   get isFollowingMaster(): boolean {
     const { view } = this.context;
     const { master } = view.myself;
@@ -75,8 +75,8 @@ export class Lineage {
   }
 
   /**
-   * This node is about to become a replica of another master. Called before the view changes.
-   * @returns whether that is the master of another shard
+   * Called before the view changes, when this node is about to become a replica of another master.
+   * @returns whether the new master belongs to another shard
    */
   beforeFollowing(master: KnownNode): boolean {
     const { view } = this.context;
@@ -98,7 +98,7 @@ export class Lineage {
     return true;
   }
 
-  /** This node has the dataset of its present master. */
+  /** Records that this node has the dataset of its current master. */
   noteSynchronised(): void {
     const { view, store } = this.context;
     this.synchronised = true;

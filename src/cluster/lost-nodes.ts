@@ -1,8 +1,8 @@
 /**
- * Forgets nodes that have failed for long, as CLUSTER FORGET does (`cluster-forget-timeout`).
+ * `cluster-forget-timeout`: forgets nodes that have been marked as FAIL for a long time, as CLUSTER FORGET does.
  *
- * Only nodes without slots are forgotten. They have no vote, so the majority stays the same. A master with slots stays known,
- * because its slots are nowhere else.
+ * Only nodes without slots are forgotten. They have no vote, so the majority stays the same. A master with slots is kept, because no other
+ * node has its slots.
  */
 import { peerAndMaster, type FailoverEventPublisher } from './events.js';
 import type { Membership } from './membership.js';
@@ -16,7 +16,7 @@ export class LostNodes {
     private readonly events: FailoverEventPublisher,
   ) {}
 
-  /** Returns the next deadline. */
+  /** Forgets the nodes whose timeout has passed. Returns the next deadline. */
   runDue(nowMs: number): number {
     const { view, values, store } = this.context;
     const timeoutMs = values['cluster-forget-timeout'];
@@ -24,7 +24,7 @@ export class LostNodes {
     let nextMs = Infinity;
     for (const node of [...view.nodes]) {
       if (!this.isUseless(node)) continue;
-      // After a restart of this node the time begins again.
+      // The timeout starts again when this node restarts.
       const dueMs = Math.max(node.failedAtMs, node.createdAtMs) + timeoutMs;
       if (nowMs < dueMs) {
         nextMs = Math.min(nextMs, dueMs);

@@ -1,8 +1,8 @@
 /**
  * CLUSTER FAILOVER and CLUSTER FAILOVER FORCE, on the replica and on its master.
  *
- * Without FORCE the master pauses writes and tells its offset. The replica reaches that offset, then starts an
- * election. So no write is lost, and the master need not have failed.
+ * Without FORCE the master pauses writes and sends its offset. The replica catches up to that offset, then starts an election. So no write
+ * is lost, and the master need not have failed.
  */
 import type { Replication } from '../replication/replication.js';
 import type { Pause } from '../engine/server/dispatch/pause.js';
@@ -20,7 +20,7 @@ import type { KnownNode } from './view/node.js';
 
 /** The pause of writes may last twice as long as the failover, in case the replica wins late. */
 const PAUSE_MS = 2 * MANUAL_FAILOVER_MS;
-/** For how long CLUSTER INFO tells why the failover was refused. */
+/** How long CLUSTER INFO shows why the failover was refused. */
 const REFUSAL_SHOWN_MS = 60_000;
 /** How often a paused master sends its offset to the replica. */
 const OFFSET_INTERVAL_MS = 100;
@@ -53,7 +53,7 @@ export interface ManualFailoverParts {
 }
 
 export class ManualFailover {
-  /** On the master: no replica may take over at the moment. */
+  /** On the master: whether manual failovers are currently refused. */
   isBlocked: () => boolean = () => false;
   private state: State = NONE;
 
@@ -69,7 +69,7 @@ export class ManualFailover {
     return this.state.kind === 'ready' && this.state.acceptsLoss;
   }
 
-  /** No votes are needed. */
+  /** Whether this is CLUSTER FAILOVER TAKEOVER, which needs no votes. */
   get isTakeover(): boolean {
     return this.state.kind === 'ready' && this.state.isTakeover;
   }
@@ -84,13 +84,13 @@ export class ManualFailover {
     return this.state.kind === 'pausing' ? this.state.replica : null;
   }
 
-  /** Begins on the replica. Votes of earlier elections do not count. */
+  /** Starts a manual failover on the replica, and discards the votes of earlier elections. */
   begin(kind: ManualFailoverKind, acceptsLoss = false): void {
     const { context, messenger, election } = this.parts;
     const { nowMs, view, log } = context;
     this.reset();
     election.reset();
-    // The others may not know yet whose replica this node is, and would ignore its requests.
+    // The other nodes may not know this replica's master yet, and would ignore its vote requests.
     messenger.broadcastPong();
     const endMs = nowMs + MANUAL_FAILOVER_MS;
     if (kind !== 'coordinated') {
@@ -106,7 +106,7 @@ export class ManualFailover {
     if (view.myself.master !== null) messenger.startManualFailover(view.myself.master);
   }
 
-  /** A replica asks this master to pause writes. Or this replica's master asks it to take over (hand-over.ts). */
+  /** Handles MFSTART: a replica asks this master to pause writes, or this replica's master asks it to take over (hand-over.ts). */
   handleRequest(replica: KnownNode, link: BusLink): void {
     const { context, messenger, pause, shutdown } = this.parts;
     const { view, nowMs, log } = context;

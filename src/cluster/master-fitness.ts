@@ -1,6 +1,6 @@
 /**
- * Whether this replica's master is of no use although it answers. The replica then asks for votes although no majority holds
- * the master to have failed.
+ * Decides whether this replica's master is unable to serve although it responds. In that case the replica requests votes even though no
+ * majority has marked the master as FAIL.
  */
 import type { CampaignCause } from '../failover/durable/steps.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
@@ -10,11 +10,14 @@ import type { FailureDetector } from './failure-detector.js';
 import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 
-/** A master that says for longer that it does not lead its durable group is replaced. It may be asking its group. */
+/**
+ * A master that reports for longer than this that it does not lead its durable group is replaced. Until then it may still be asking its
+ * group.
+ */
 const NOT_LEADING_MS = 1000;
 /** A replica that suspects its master gives the other masters this time to agree on the failure. */
 const AGREEMENT_MS = 1000;
-/** The same with the fast election in a durable shard, whose members check the suspicion themselves. */
+/** Replaces `AGREEMENT_MS` for fast elections in a durable shard, whose members verify the suspicion themselves. */
 const FAST_AGREEMENT_MS = 200;
 
 export class MasterFitness {
@@ -29,24 +32,24 @@ export class MasterFitness {
     private readonly detector: Pick<FailureDetector, 'isFailureDenied'>,
   ) {}
 
-  /** The master of this durable shard does not answer this replica, or says that it cannot acknowledge writes. */
+  /** Whether the master of this durable shard does not respond to this replica, or reports that it cannot acknowledge writes. */
   get hasLostMaster(): boolean {
     const { master } = this.context.view.myself;
     return master !== null && (master.health !== 'alive' || master.unwritableSinceMs !== 0);
   }
 
-  /** The master of this durable shard does not answer this replica, and the voters have had their time to agree. */
+  /** Whether the master of this durable shard does not respond to this replica, and the voters' time to agree on FAIL has passed. */
   get isOutOfReach(): boolean {
     return this.group.record !== null && this.isAgreementOverdue;
   }
 
-  /** Notes the health of this node's master. Called before the other methods. */
+  /** Records the health of this node's master. Must be called before the other methods. */
   observe(master: KnownNode | null): void {
     if (master === null || master.health === 'alive' || this.hasFailed(master)) this.suspicion = null;
     else if (this.suspicion?.master !== master) this.suspicion = { master, sinceMs: this.context.nowMs };
   }
 
-  /** The voters hold the master to have failed. If they reach it again, the replica of a durable shard only suspects it. */
+  /** Whether the master is marked as FAIL. In a durable shard it counts as merely suspected once a voter reaches it again. */
   hasFailed(master: KnownNode): boolean {
     return (
       master.health === 'failed' && (this.group.record === null || !this.detector.isFailureDenied(master))
@@ -57,7 +60,10 @@ export class MasterFitness {
     return !this.hasFailed(master) && (this.isUnfit(master) || this.isCutOff(master));
   }
 
-  /** One replica alone that is cut off from a working master must not replace it. So the group checks that cause. */
+  /**
+   * The cause reported to the durable group. The group verifies `master-lost`, because a single replica that is cut off from a working
+   * master must not replace it.
+   */
   campaignCause(master: KnownNode): CampaignCause {
     return this.hasFailed(master) || this.isUnfit(master) ? 'master-failed' : 'master-lost';
   }
@@ -75,12 +81,15 @@ export class MasterFitness {
   private get isAgreementOverdue(): boolean {
     const { values, nowMs } = this.context;
     const isFast = this.group.record !== null && values['cluster-election-delay'] === 'fast';
-    // The other masters do not watch the machine, and would agree only after their timeout.
+    // Do not wait if the master's machine is silent: the other masters do not monitor it, and would agree only after their timeout.
     const waitMs = this.group.silence.isMachineSilent ? 0 : isFast ? FAST_AGREEMENT_MS : AGREEMENT_MS;
     return this.suspicion !== null && nowMs - this.suspicion.sinceMs >= waitMs;
   }
 
-  /** The other masters may still reach the master of a durable shard, although it serves nobody without its replicas. */
+  /**
+   * Whether the master of a durable shard is cut off from its replicas. It then serves nobody, although the other masters may still reach
+   * it.
+   */
   private isCutOff({ unwritableSinceMs }: KnownNode): boolean {
     if (this.group.record === null) return false;
     const { nowMs, nodeTimeoutMs } = this.context;
@@ -90,7 +99,10 @@ export class MasterFitness {
     );
   }
 
-  /** If no disk of the shard works, the master stays. Otherwise its replicas would replace each other for ever. */
+  /**
+   * Whether to replace a master that cannot write. That requires a working local disk, because otherwise the replicas would replace each
+   * other forever.
+   */
   private isUnwritable(sinceMs: number): boolean {
     const { values, nowMs, nodeTimeoutMs } = this.context;
     if (!values['cluster-replace-unwritable-master'] || sinceMs === 0) return false;

@@ -44,7 +44,7 @@ export interface MembershipParts {
 export class Membership {
   constructor(private readonly parts: MembershipParts) {}
 
-  /** Begins a handshake with the node at an address, unless there is one already. */
+  /** Starts a handshake with the node at an address, unless one is in progress. */
   meet(address: { readonly host: string; readonly port: number; readonly busPort: number }): void {
     for (const { membership, host, port, busPort } of this.parts.context.view.nodes) {
       const isSame = host === address.host && port === address.port && busPort === address.busPort;
@@ -55,10 +55,10 @@ export class Membership {
     this.parts.bus.connect(node);
   }
 
-  /** An unknown node has sent a MEET. This node connects to it and asks for its id. */
+  /** Handles a MEET from an unknown node: connects to it and starts a handshake to learn its id. */
   handleMeet(link: BusLink, header: MessageHeader): void {
     const address = this.addressOf(link, header);
-    // Gossip, or a MEET of this node, brings the address.
+    // The link does not reveal the sender's address. Gossip, or a MEET sent by this node, will provide it.
     if (address.host === '') return;
     const node = this.addInHandshake(address);
     this.parts.bus.connect(node);
@@ -104,13 +104,10 @@ export class Membership {
   }
 
   /**
-   * Ends handshakes after a timeout, which does not include the time that a MEET waits for this node's disk.
+   * Aborts handshakes after a timeout, which excludes the time that a MEET waits for this node's disk. Returns the next deadline.
    *
-   * Each side completes its own handshake. A slow node may give up a handshake that the other node has completed, and
-   * would ignore the other's messages for ever. So this node sends MEET again to a node that keeps no link to it
-   * after a handshake.
-   *
-   * Returns the next deadline.
+   * Each side completes its own handshake. A slow node may abort a handshake that the other node has completed, and would then ignore its
+   * messages forever. So this node sends MEET again to a node that has no link to it after a handshake.
    */
   runDue(nowMs: number): number {
     const { view, nodeTimeoutMs } = this.parts.context;
@@ -191,7 +188,7 @@ export class Membership {
   }
 
   /**
-   * Whether another node has just answered at this address. Each attempt makes that node try an address too, so nodes with
+   * Whether a different node has just responded at this address. Each connection attempt makes that node try an address too, so nodes with
    * outdated names would keep each other busy.
    */
   private isRefuted({ hasNoAddress, host, displacedAtMs }: KnownNode, address: NodeAddress): boolean {
@@ -210,7 +207,10 @@ export class Membership {
     context.store.save();
   }
 
-  /** Another node has answered at this node's address. A node with a name keeps what is needed to look for it. */
+  /**
+   * Clears a node's address, because a different node has responded there. A node with a host name keeps its host and ports, so that it can
+   * be found again.
+   */
   clearAddress(node: KnownNode): void {
     const { store, log, nowMs } = this.parts.context;
     log.notice(
@@ -227,7 +227,10 @@ export class Membership {
     node.busPort = 0;
   }
 
-  /** Another node has answered at this node's address or name. An outdated address may lead to a node of any cluster. */
+  /**
+   * Marks a node as replaced if a new, empty node has responded under its name. The check is strict, because an outdated address may lead
+   * to a node of any cluster.
+   */
   noteStranger(node: KnownNode, header: MessageHeader, { hostname }: Extensions): void {
     const isNew =
       this.parts.context.view.find(header.sender) === undefined &&
@@ -239,8 +242,8 @@ export class Membership {
   }
 
   /**
-   * Learns this node's own address from a link that another node has opened, unless `cluster-announce-ip` sets it. A member's
-   * link changes a known address only if no member reaches this node there, because a machine may have several.
+   * Learns this node's address from an incoming link, unless `cluster-announce-ip` sets it. A machine may have several addresses, so a
+   * member's link changes a known address only if no member reaches this node there.
    */
   learnOwnAddress(link: BusLink, isMeeting: boolean, isFromMember: boolean): void {
     const { view, values, store, log } = this.parts.context;
@@ -260,7 +263,7 @@ export class Membership {
     return false;
   }
 
-  /** The sender's names and shard, and the nodes that CLUSTER FORGET has removed there. */
+  /** Applies the ping extensions: the sender's names and shard id, and the nodes that it has removed with CLUSTER FORGET. */
   handleExtensions(sender: KnownNode, extensions: Extensions): void {
     const { view, store } = this.parts.context;
     const { hostname, humanName, forgotten } = extensions;

@@ -1,6 +1,6 @@
 /**
- * Sends messages on the bus: builds the header from this node's view, counts messages, and holds each one until the
- * binding changes that it tells of are on disk.
+ * Sends messages on the cluster bus: builds the header from this node's view, counts messages, and holds each message until the epochs,
+ * votes and slot claims that it announces are on disk.
  */
 import type { Payload } from '../base/resp/payload.js';
 import { SharedBuffer, type BufferSource } from '../base/resp/shared-buffer.js';
@@ -79,7 +79,7 @@ export class Messenger {
     this.sendQuestion(link, node, 'meet');
   }
 
-  /** The first message on a new link. Until the end of a handshake that this node began, it is a MEET. */
+  /** Sends the first message on a new link: a MEET during a handshake that this node started, otherwise a PING. */
   sendFirstMessage(link: BusLink, node: KnownNode): void {
     this.sendQuestion(link, node, node.sendsMeet ? 'meet' : 'ping');
   }
@@ -109,7 +109,7 @@ export class Messenger {
     this.send([link], this.gossip('ping'));
   }
 
-  /** Tells all nodes about a change of this node, without waiting for their PINGs. */
+  /** Announces a change of this node to all nodes, without waiting for their PINGs. */
   broadcastPong(): void {
     this.nextBroadcastMs = this.parts.context.nowMs + BROADCAST_INTERVAL_MS;
     this.isBroadcastOwed = false;
@@ -117,8 +117,8 @@ export class Messenger {
   }
 
   /**
-   * The same for changes that may come by the thousand: those that follow a broadcast closely share the next one. Only this
-   * master's replicas are told at once, because one of them may have to replace it.
+   * A rate-limited {@link broadcastPong}, for changes that can come by the thousand. Only this master's replicas are notified immediately,
+   * because one of them may have to replace it.
    */
   broadcastPongSoon(): void {
     const { nowMs, view } = this.parts.context;
@@ -128,13 +128,13 @@ export class Messenger {
     if (view.myself.replicas.size > 0) this.broadcastPongToReplicas();
   }
 
-  /** Sends an owed broadcast when its time has come. Returns the next deadline. */
+  /** Sends a deferred broadcast when it is due. Returns the next deadline. */
   runDue(nowMs: number): number {
     if (this.isBroadcastOwed && nowMs >= this.nextBroadcastMs) this.broadcastPong();
     return this.isBroadcastOwed ? this.nextBroadcastMs : Infinity;
   }
 
-  /** Tells the replicas of this node's shard its offset and its slots. */
+  /** Sends this node's offset and slots to the replicas of its shard. */
   broadcastPongToReplicas(): void {
     const { myMaster, myself } = this.parts.context.view;
     this.broadcast(
@@ -143,7 +143,7 @@ export class Messenger {
     );
   }
 
-  /** Tells the other masters about a new suspicion, which the gossip contains. */
+  /** Notifies the other masters of a new suspicion, which the PONG's gossip contains. */
   broadcastPongToMasters(suspect: KnownNode): void {
     this.broadcast(this.gossip('pong'), (node) => node.isMaster && node !== suspect);
   }
@@ -166,7 +166,7 @@ export class Messenger {
     this.sendTo(master, { type: 'mfstart' });
   }
 
-  /** Tells a node with an outdated claim to slots which slots their owner has. */
+  /** Sends an UPDATE with the owner's slots to a node whose slot claim is outdated. */
   update(node: KnownNode, owner: KnownNode): void {
     this.sendTo(node, {
       type: 'update',
@@ -176,7 +176,7 @@ export class Messenger {
     });
   }
 
-  /** Tells a master all slots that it has in this node's view, though it does not claim some of them. */
+  /** Sends a master an UPDATE with all slots that it owns in this node's view, including those that it does not claim. */
   remind(master: KnownNode): void {
     const { configEpoch, id, slots } = master;
     this.sendTo(master, { type: 'update', configEpoch, owner: id, slots: slots.bitmap });
@@ -233,7 +233,7 @@ export class Messenger {
       shared?.release();
       onSent();
     };
-    // A node whose log hangs serves no client. It is silent as a Redis node would be, so that the others replace it.
+    // A node that is blocked on its log output serves no clients. It stays silent, as a Redis node would, so that the others replace it.
     context.store.whenBindingSaved(() => this.parts.logStall.afterwards(write));
   }
 
@@ -241,7 +241,7 @@ export class Messenger {
     const { context, group, persistence } = this.parts;
     if (!group.isEnabled)
       return context.values['cluster-replace-unwritable-master'] && persistence.refusesWrites;
-    // Such a master still takes writes, but it could not save its vote when another shard needs it.
+    // A master with an overdue fsync still accepts writes, but could not persist its vote when another shard needs it.
     if (group.isFsyncOverdue && group.survivesFailure) return true;
     return group.asksToBeReplaced || group.isBlockedByDisk || persistence.refusesWrites;
   }

@@ -1,8 +1,9 @@
 /**
- * Records about slot moves, which travel with the dataset: in the replication stream, in the log and in snapshots. So a replica
- * that replaces its master, and a node that restarts, know the state of each move at the moment of their own data.
+ * Records about slot moves, which travel with the dataset: in the replication stream, the AOF and snapshots. So a promoted replica or a
+ * restarted node knows the state of each move that matches its data.
  *
- * A record is a line of words, of which the first one is its kind. Each state ignores the kinds that it does not know.
+ * A record is a line of space-separated fields, of which the first is its kind. Each `RecordedState` ignores the kinds that it does not
+ * know.
  */
 import type { Persistence } from '../engine/persistence/persistence.js';
 import { MOVE_FIELDS, OPEN_IMPORTS_FIELD } from '../engine/persistence/snapshot/snapshot-frame.js';
@@ -11,19 +12,19 @@ import type { Replication } from '../replication/replication.js';
 import type { Server } from '../engine/server/server.js';
 import { snapshotRecords } from './stock-moves.js';
 
-/** A state that records describe. */
+/** State that is built by applying slot move records. */
 export interface RecordedState {
-  /** The state also has records while no slot moves. */
+  /** Whether this state has records even while no slot is moving. */
   readonly isPermanent?: boolean;
   /** @param isLive the record comes from the master's stream, and not from a file or from this node */
   apply(record: string, isLive: boolean): void;
-  /** The records that make the same state in another dataset. */
+  /** The records that would recreate this state on another node. */
   readonly records: readonly string[];
-  /** The dataset was replaced. */
+  /** Resets the state, because the dataset was replaced. */
   clear(): void;
 }
 
-/** Changes no state. Its commit proves that its writer still leads. */
+/** A no-op record. Its commit proves that the master that wrote it still leads its group. */
 export const BARRIER = 'barrier';
 
 /** Stored logs have these kinds, and replicas of version 6 expect them, as REPLCONF SLOT-IMPORT. */
@@ -54,16 +55,16 @@ export class MoveRecords {
     this.states.push(state);
   }
 
-  /** A replica is taking over and must reach the end of the stream, so the stream must not grow. */
+  /** Whether the replication stream must not grow, because a replica is catching up for a manual failover. */
   get isStreamFrozen(): boolean {
     return this.server.pause.purposes.includes('failover');
   }
 
-  /** Applies a record from the master's stream (`isLive`) or from the log. */
+  /** Applies a record from the master's stream (`isLive`) or from the AOF. */
   receive(record: string, isLive: boolean): void {
     this.takeLoaded();
     this.apply(record, isLive);
-    // The log of a replica needs the record, too.
+    // A replica also writes the record to its AOF.
     if (isLive) this.write(record);
   }
 
@@ -117,7 +118,7 @@ export class MoveRecords {
     return this.states.flatMap(({ records }) => records);
   }
 
-  /** A snapshot has begun. The base of a log in the format of commands has no place for records, so they follow it. */
+  /** Writes all records again after a snapshot has started, because an AOF base file without an RDB preamble cannot hold them. */
   private repeat(): void {
     const { server } = this;
     const hasPreamble = server.config.values['aof-use-rdb-preamble'];

@@ -1,7 +1,4 @@
-/**
- * The state and services that most parts of a cluster node need: the view, nodes.conf, the log, the settings and the
- * time.
- */
+/** The state and services that most components of a cluster node need: the view, nodes.conf, the log, the settings and the time. */
 import type { ConfigValues } from '../base/config/directives/index.js';
 import type { ServerConfig } from '../base/config/server-config.js';
 import type { Logger } from '../base/log/logger.js';
@@ -22,7 +19,7 @@ export class NodeContext {
     return this.config.values;
   }
 
-  /** Unix milliseconds that never jump. */
+  /** Unix time in milliseconds, from a clock that never jumps. */
   get nowMs(): number {
     return this.clock.nowMs();
   }

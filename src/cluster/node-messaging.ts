@@ -1,14 +1,13 @@
 /**
- * A node's part in the messages and keyspace events of a cluster. A proxy's subscriber gets them from all masters, once and in order.
+ * A cluster node's support for ordering pub/sub messages and keyspace events, so that a proxy's subscriber gets them from all masters
+ * exactly once and in order.
  *
- * The rank of a message is a range: from the config epoch with which the node has taken the slot to its present one. The range of a later
- * holder never lies below that of an earlier one. So ranges that do not overlap prove an order, and others prove nothing. Epochs count
- * twice, which leaves room for the target of a move between two owners.
+ * Each message has a rank, which is a range of config epochs: from the epoch at which the node acquired the slot to its current one. The
+ * range of a later owner never lies below that of an earlier one, so ranges prove an order only if they do not overlap. Epochs are doubled,
+ * which leaves a rank between two owners for the target of a move. An unknown bound is left open.
  *
- * The target of a move may have an outdated copy of a key. So while events are kept, a key of an imported slot expires only by a
- * command that the source has redirected, or after the move.
- *
- * A bound of a rank that the node does not know is left open.
+ * The target of a move may have an outdated copy of a key. So while the message backlog is on, a key of an importing slot expires only
+ * through a command that the source has redirected, or after the move.
  */
 import type { Payload } from '../base/resp/payload.js';
 import { KeyspaceEvents } from '../base/config/keyspace-events.js';
@@ -19,7 +18,7 @@ import type { Server } from '../engine/server/server.js';
 import type { ClusterActions } from './cluster-actions.js';
 import { hasSlot, type Slot } from './view/slots.js';
 
-/** The classes of the events that the expiry of a key or of a hash's last field makes. */
+/** The classes of keyspace events that the expiry of a key, or of a hash's last field, can trigger. */
 const EXPIRY_CLASSES = KeyspaceEvents.Expired | KeyspaceEvents.Hash | KeyspaceEvents.Generic;
 
 export class NodeMessaging implements ClusterMessaging {
@@ -49,7 +48,10 @@ export class NodeMessaging implements ClusterMessaging {
     return view.ownerOf(slot) !== view.myMaster && !view.importingFrom.has(slot);
   }
 
-  /** Only the source knows which keys it still has. By the end of the move it has replaced or deleted each outdated copy. */
+  /**
+   * Whether a key's expiry waits for the end of its slot's import. Only the source knows which keys it still has, and by the end of the
+   * move it has replaced or deleted each outdated copy.
+   */
   defersExpiry(entry: Entry): boolean {
     const { importingFrom } = this.actions.view;
     const { pubsub, keyspace } = this.server;
@@ -61,7 +63,10 @@ export class NodeMessaging implements ClusterMessaging {
     );
   }
 
-  /** False if only an operator has said that the source of a move has the slot. It may have taken the slot with any epoch then. */
+  /**
+   * Whether the source of a move has itself claimed the slot on the bus. If only an operator has named the source, the epoch at which it
+   * acquired the slot is unknown.
+   */
   private hasHeardSourceOf(slot: Slot): boolean {
     const { view, openSlots } = this.actions;
     const source = view.importingFrom.get(slot);

@@ -1,4 +1,4 @@
-/** Creates the parts of a cluster node. Each part gets only the ones that it uses, which are created before it. */
+/** Creates the components of a cluster node in dependency order. Each component receives only those that it uses. */
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { Replication } from '../replication/replication.js';
 import type { Server } from '../engine/server/server.js';
@@ -46,7 +46,7 @@ import { ShardEpoch } from './shard-elections/shard-epoch.js';
 import { ShardRole } from './shard-elections/shard-role.js';
 import { SlotDisputes } from './shard-elections/slot-disputes.js';
 
-/** The objects that exist before the parts. */
+/** The objects that the components of a cluster node are built on. */
 export interface NodeFoundation {
   readonly server: Server;
   readonly replication: Replication;

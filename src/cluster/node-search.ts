@@ -1,9 +1,9 @@
 /**
- * Finds a node that does not answer by its host name, because it may have come back at another address. A node that has moved
- * tells the others itself, but cannot when they have all moved too.
+ * Looks for an unresponsive node by its host name, because it may have restarted at another address. A node that has moved normally
+ * notifies the others itself, but cannot if they have all moved too.
  *
- * A name may be outdated, or lead to a load balancer. So it is only tried, on a link of its own, and the view changes when
- * the node answers there with its id.
+ * A name may be outdated, or lead to a load balancer. So it is probed on a separate link, and the view changes only when the node responds
+ * there with its id.
  */
 import { isNumericAddress } from '../base/platform/numeric-address.js';
 import type { Bus } from './bus/bus.js';
@@ -12,14 +12,14 @@ import type { NodeContext } from './node-context.js';
 import type { NodeSuspicions } from './node-suspicions.js';
 import { KnownNode } from './view/node.js';
 
-/** The search begins when a node has owed an answer for this time. Each pause is twice as long as the one before. */
+/** The search starts when a PING has been pending for this long. The backoff doubles after each attempt. */
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 2000;
-/** The time for the look-up and the connection. An outdated address often does not answer at all. */
+/** The timeout for the DNS lookup and the connection. An outdated address often does not respond at all. */
 const CONNECT_MS = 2000;
 
 interface Search {
-  /** Stands for the node on the link to its name, and is not in the view. Null between two attempts. */
+  /** A placeholder node for the probe link, which is not part of the view. Null between two attempts. */
   probe: KnownNode | null;
   pauseMs: number;
   nextMs: number;
@@ -39,14 +39,17 @@ export class NodeSearch {
     private readonly suspicions: NodeSuspicions,
   ) {}
 
-  /** The node that a link is to find; null for any other link. */
+  /** The node that a probe link is looking for; null for any other link. */
   soughtBy({ node }: BusLink): KnownNode | null {
     if (node?.membership !== 'probe') return null;
     for (const [sought, { probe }] of this.searches) if (probe === node) return sought;
     return null;
   }
 
-  /** A second link would replace the first one at the other end. So an address that has a link is not asked. */
+  /**
+   * Whether a probe has reached an address that already has a link. The probe is then dropped, because it would replace that link at the
+   * other end.
+   */
   isNeedless({ node: probe, remoteAddress }: BusLink): boolean {
     if (probe?.membership !== 'probe') return false;
     for (const node of this.context.view.nodes) {
@@ -81,7 +84,7 @@ export class NodeSearch {
   }
 
   private search(node: KnownNode, nowMs: number): number {
-    // The link to an announced name looks it up by itself.
+    // The regular link to an announced name resolves the name by itself.
     if (node.host === nameOf(node) && !node.hasNoAddress) return Infinity;
     const search = this.searches.get(node) ?? {
       probe: null,

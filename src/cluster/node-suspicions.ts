@@ -1,6 +1,6 @@
 /**
- * For each node, how long it has owed an answer to a PING. Messages and breaks of the connection are recorded here;
- * the rules are in failover/suspicion.ts.
+ * Tracks for each node how long a PING to it has been pending. Messages and broken connections are recorded here; the rules are in
+ * failover/suspicion.ts.
  */
 import { Suspicion } from '../failover/suspicion.js';
 import type { NodeContext } from './node-context.js';
@@ -19,26 +19,28 @@ export class NodeSuspicions {
     return suspicion;
   }
 
-  /** A PING is about to be sent, or there is no connection for it. An earlier PING that is pending keeps its time. */
+  /**
+   * Starts the timeout for a PING that is about to be sent, or that has no connection. A PING that is already pending keeps its start time.
+   */
   pingPending(node: KnownNode): void {
     const { nowMs } = this.context;
     if (node.pingSentMs === 0) node.pingSentMs = nowMs;
     this.of(node).probed(nowMs);
   }
 
-  /** The pending PING has left. It may have waited for the disk, so the node has the whole timeout from now on. */
+  /** Restarts the timeout when the pending PING is actually sent, because it may have waited for the disk. */
   pingSent(node: KnownNode): void {
     if (node.pingSentMs !== 0) this.of(node).heard(this.context.nowMs);
   }
 
-  /** Any message arrived from the node. */
+  /** Records that a message of any type has arrived from the node. */
   messageReceived(node: KnownNode): void {
     const { nowMs } = this.context;
     node.dataReceivedMs = nowMs;
     this.of(node).heard(nowMs);
   }
 
-  /** The node answered this node's PING. */
+  /** Records the node's PONG to this node's PING. */
   pongReceived(node: KnownNode): void {
     const { nowMs } = this.context;
     node.pongReceivedMs = nowMs;

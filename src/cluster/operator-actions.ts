@@ -103,7 +103,7 @@ export class OperatorActions implements ClusterActions {
     this.parts.context.store.whenAllSaved(run);
   }
 
-  /** Saves a change that no message may precede, and runs the work that it makes due. */
+  /** Saves a change that must be on disk before the next bus message, and wakes the scheduler. */
   private saveBinding(): void {
     this.parts.context.store.saveBinding();
     this.parts.scheduler.wake();
@@ -145,7 +145,7 @@ export class OperatorActions implements ClusterActions {
       return;
     }
     manualFailover.begin(kind, acceptsLoss);
-    // Without a durable group there is nobody to ask.
+    // Without a durable group no consent is needed.
     if (kind === 'takeover' && (acceptsLoss || !group.isEnabled)) candidate.takeOver(acceptsLoss);
     scheduler.wake();
   }
@@ -192,8 +192,8 @@ export class OperatorActions implements ClusterActions {
   }
 
   /**
-   * The reply waits for the disk if keys can be moved. After a crash without the saved state this node would answer that
-   * a key that has been moved does not exist. A durable shard always waits, because clients can write new keys at the target.
+   * CLUSTER SETSLOT MIGRATING. If the slot has keys, the reply waits for the disk, because after a crash without the saved state this node
+   * would report a moved key as missing. A durable shard always waits, because clients can write new keys at the target.
    */
   setMigrating(slot: Slot, target: KnownNode): void {
     const { context, ownership } = this.parts;
@@ -205,12 +205,13 @@ export class OperatorActions implements ClusterActions {
   }
 
   /**
-   * After a crash without the saved state the keys that have arrived show that the slot is being imported. But keys of a slot
-   * that nodes.conf calls given away would be deleted, and a master without slots would not know that a replica may replace it.
+   * CLUSTER SETSLOT IMPORTING. The reply usually does not wait for the disk, because after a crash the imported keys reveal the import. It
+   * waits if nodes.conf lists the slot as given away, since its keys would be deleted, and on a master without slots, which would not know
+   * that a replica may replace it.
    */
   setImporting(slot: Slot, source: KnownNode): void {
     const { server, context, ownership } = this.parts;
-    // A repair repeats this order for an import that was opened again, which must still end by itself.
+    // A repair repeats this command for a reopened import, which must still end by itself.
     if (!this.view.importingFrom.has(slot)) ownership.endedImports.forget(SlotSet.of([slot]));
     server.slotDeletion.complete(slot);
     if (this.view.givenAway.has(slot) || this.view.myself.slots.size === 0) context.store.saveForReply();
@@ -248,11 +249,11 @@ export class OperatorActions implements ClusterActions {
     else ownership.endedImports.forget(SlotSet.of([slot]));
     view.setOwner(slot, owner);
     if (wasMine && owner !== myself) view.changedMoves.add(slot);
-    // A slot of another node need not be on disk before the reply, because its owner tells it again. An empty slot that
-    // this node has imported need not be either, because the other nodes tell it after a crash (recalled-slots.ts).
+    // Two changes need not be on disk before the reply: a slot of another node, because its owner announces it again, and an empty slot
+    // that this node has imported, because the other nodes remind it after a crash (recalled-slots.ts).
     if (owner === myself && !wasMine && (hasKeys || !view.importingFrom.has(slot))) store.saveBinding();
     else store.save('later');
-    // The state of the cluster depends only on whether all slots have owners, and on who has any.
+    // The cluster state depends only on whether all slots have owners, and on which masters own any.
     if (former === null || former.slots.size === 0 || owner.slots.size === 1) scheduler.wake();
     const hasNothingLeft = myself.slots.size === 0 && view.importingFrom.size === 0;
     if (wasMine && owner !== myself && hasNothingLeft && values['cluster-allow-replica-migration']) {

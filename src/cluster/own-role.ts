@@ -1,4 +1,4 @@
-/** This node's own role: becoming a replica of a master, taking over from it, and making replication follow. */
+/** Changes this node's role: makes it a replica of a master or promotes it, and points replication at the right master. */
 import { toNodeId } from '../failover/identity.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { MasterIdentity } from '../replication/replica/handshake.js';
@@ -40,7 +40,7 @@ export class OwnRole {
     this.followed = parts.context.view.myself.master;
   }
 
-  /** This replica has keys, and no link that shows that its master has them too. */
+  /** Whether this replica may hold the only copy of its keys, because no working link shows that its master has them too. */
   get mayHaveLastCopy(): boolean {
     const { context, replication, lineage } = this.parts;
     if (!context.values['data-loss-guards'] || context.view.myself.isMaster || this.parts.group.isEnabled)
@@ -86,12 +86,18 @@ export class OwnRole {
     return true;
   }
 
-  /** An operator has named this node's master again. A replica that has stopped at a command, or refuses it, goes on. */
+  /**
+   * Called when an operator repeats CLUSTER REPLICATE. A replica that has halted at a command, or is refusing its master, resumes
+   * replication.
+   */
   synchroniseAgain(): void {
     this.parts.replication.synchroniseAgain();
   }
 
-  /** A node has answered on the bus. A durable shard may need this replica, so it must not wait for `repl-timeout`. */
+  /**
+   * When the master responds on the bus, aborts a stuck attempt to connect to it. A durable shard may need this replica, so it must not
+   * wait for `repl-timeout`.
+   */
   notePong(node: KnownNode): void {
     const { context, replication, group } = this.parts;
     if (node === context.view.myself.master && group.isEnabled) replication.role?.link.dropSilentAttempt();
@@ -110,7 +116,7 @@ export class OwnRole {
     else if (replication.role?.link.isUp === true) lineage.noteSynchronised();
   }
 
-  /** Which node has answered at the address that replication has connected to. */
+  /** Classifies the node that has responded at the address to which replication has connected. */
   judgeMaster(id: string): MasterIdentity {
     const { view } = this.parts.context;
     const { master } = view.myself;
@@ -168,7 +174,7 @@ export class OwnRole {
     if (wasReplica) replication.promote();
   }
 
-  /** A durable group follows only its own masters, and the moves of one shard mean nothing in another one. */
+  /** Discards all state of the former shard: its durable group, which follows only that shard's masters, and its slot moves. */
   private forgetShard(): void {
     const { context, group, records, endedImports } = this.parts;
     context.view.electsInShard = false;

@@ -1,8 +1,22 @@
 /**
- * Claims to slots, roles and configuration epochs, as other nodes send them in headers and UPDATEs, and their effect
- * on this node. The rules are in rules/slot-claims.ts and rules/demotion.ts.
+ * Decides who owns each slot, from the claims, roles and config epochs that other nodes send in headers and UPDATEs. Messages can be late
+ * or reordered, and either end of a slot move can fail over at any step. A wrong decision is expensive, because a master deletes the keys
+ * of a slot that it loses.
  *
- * With shard elections a message changes neither this node's role nor its own slots (shard-elections/).
+ * The invariant depends on the election mode. Under Redis's rules a slot belongs to the claimant with the highest config epoch, and a new
+ * epoch is on disk before it is announced. With `cluster-shard-elections` at most one shard acknowledges writes for a slot: a shard's slots
+ * are replicated data, and epochs only route clients.
+ *
+ * Under Redis's rules this class adopts the sender's epoch, then its role (rules/demotion.ts), then its claims (rules/slot-claims.ts), and
+ * corrects an outdated claim with an UPDATE. If this shard loses its last slot, the node usually becomes a replica of the claimant;
+ * otherwise it deletes the keys of the lost slots. With shard elections a claim changes neither this node's role nor its own slots. A
+ * conflicting claim starts a dispute, in which this master concedes only the slots that the claimant confirms by a commit
+ * (shard-elections/).
+ *
+ * Two protocols move slots, in either mode: key by key with CLUSTER SETSLOT and MIGRATE (open-slots/), and atomically (slot-migration/).
+ * Both end with the target claiming the slots under a higher epoch. A node claims all its slots with one epoch, which requires two more
+ * rules. A source does not raise its epoch while it has granted slots to a target, because that would take them back. And a target that its
+ * source outbids returns to the importing state instead of deleting the keys (rules/ended-imports.ts).
  */
 import { nextEpoch, type Epoch } from '../failover/epoch.js';
 import type { SlotDeletion } from '../engine/server/memory/slot-deletion.js';
@@ -46,7 +60,7 @@ export interface SlotOwnershipParts {
 }
 
 export class SlotOwnership {
-  /** Slots were granted to another node, and this one still claims them. A greater epoch would take them back. */
+  /** Whether this node has granted slots to another node and still claims them. A higher epoch would take them back. */
   hasGranted: () => boolean = () => false;
   readonly endedImports: EndedImports;
 
@@ -59,7 +73,7 @@ export class SlotOwnership {
     const { view, store } = this.parts.context;
     view.ledger.observe(header.currentEpoch);
     if (header.configEpoch <= sender.configEpoch) return;
-    // A replica tells the epoch of its master. That must not strengthen the claims that it had as a master itself.
+    // A replica's header carries its master's epoch, which must not strengthen the claims that the sender had as a master.
     if (header.masterId !== null && sender.slots.size > 0) return;
     sender.configEpoch = header.configEpoch;
     store.saveBinding();
@@ -107,7 +121,7 @@ export class SlotOwnership {
     node.role = 'master';
     if (node !== view.myself) node.acceptsMigration = true;
     store.save();
-    // A master that imports its first slot loses no slot to its successor, so no claim shows that it has been replaced.
+    // A master that is importing its first slot loses no slot to its successor, so no slot claim reveals that it has been replaced.
     if (view.electsInShard || former === null || former !== view.myMaster || former.slots.size > 0) return;
     // A replica that was reset calls itself a master, too.
     const isSuccessor = openSlots.isImporting || new SlotSet(slots).size > 0;
@@ -123,7 +137,7 @@ export class SlotOwnership {
     sender.lastClaims.set(header.slots);
     this.applyHeaderClaims(sender, header);
     if (!this.parts.context.view.electsInShard) this.parts.leftOverSlots.handle(sender, header);
-    // A new epoch comes after the sender's claims, because it would outrank them.
+    // Apply the sender's claims before raising the epoch, because the new epoch would outrank them.
     this.endReopenedImports(sender, header);
   }
 
@@ -148,7 +162,7 @@ export class SlotOwnership {
 
   private endReopenedImports(sender: KnownNode, header: MessageHeader): void {
     const { context, messenger, state } = this.parts;
-    // The new epoch must take no slots back, neither from a successor nor from the target of a grant.
+    // A new epoch must not take slots back from a successor or from the target of a grant.
     if (state.mayBeReplaced || this.hasGranted()) return;
     const count = this.endedImports.takeReleased(sender, header.slots);
     if (count === 0) return;
@@ -160,7 +174,7 @@ export class SlotOwnership {
     messenger.broadcastPong();
   }
 
-  /** Returns the number of slots that this node has given back. */
+  /** Returns imported slots to the importing state if their source still claims them with a higher epoch. Returns their number. */
   private reopenImports(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): number {
     const { store, log } = this.parts.context;
     const count = this.endedImports.reopenOutbid(claimant, epoch, bitmap);
@@ -173,7 +187,7 @@ export class SlotOwnership {
     return count;
   }
 
-  /** If another master has the same configuration epoch, one of the two takes a new one. */
+  /** If another master has the same config epoch, one of the two gets a new one. */
   resolveCollision(sender: KnownNode, header: MessageHeader): void {
     const { view, store, log } = this.parts.context;
     if (!mustYieldEpoch(view, sender, header.configEpoch) || this.hasGranted()) return;
@@ -186,7 +200,7 @@ export class SlotOwnership {
     store.saveBinding();
   }
 
-  /** An UPDATE: this node has sent an outdated claim for the slots of `update.owner`. */
+  /** Handles an UPDATE, which means that this node has sent an outdated claim for the slots of `update.owner`. */
   handleUpdate(update: MessageBody & { type: 'update' }): void {
     const { view, store, log } = this.parts.context;
     const owner = view.find(update.owner);
@@ -211,7 +225,8 @@ export class SlotOwnership {
     const former = view.myMaster;
     const reopenedCount = this.reopenImports(claimant, epoch, bitmap);
     const outcome = applyClaims(view, claimant, epoch, bitmap);
-    // The claimant tells it again after a crash. A new epoch of the claimant, which it tells first, is binding.
+    // The save can wait, because the claimant announces its slots again after a crash. A new epoch of the claimant is handled earlier, and
+    // saved before the next message.
     if (outcome.rebound > 0) store.save('later');
     for (const displaced of outcome.displaced) events.publishSwitch(displaced, claimant);
     const lostCount = outcome.lostByShard + reopenedCount;
@@ -228,7 +243,7 @@ export class SlotOwnership {
     if (!role.leaveDemotedMaster() && outcome.lost.length > 0) this.dropLost(outcome.lost);
   }
 
-  /** With shard elections a claim only tells where to redirect clients. */
+  /** With shard elections a claim only determines where clients are redirected. */
   private applyAnnouncement(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
     const { context, events, disputes } = this.parts;
     const { view, store } = context;
@@ -241,8 +256,8 @@ export class SlotOwnership {
   }
 
   /**
-   * The node to follow when the master of this node's shard has lost its last slots to a claimant; null: none.
-   * @param lostCount the number of these slots
+   * The node to follow when the master of this node's shard has lost its last slots to a claimant; null if there is none.
+   * @param lostCount the number of lost slots
    */
   private masterAfter(
     former: KnownNode,
@@ -268,7 +283,7 @@ export class SlotOwnership {
     return null;
   }
 
-  /** Another master has these slots with their keys, although this one claims them with a greater epoch. */
+  /** Yields slots to a master that has their keys, although this node claims them with a higher epoch. */
   giveUp(slots: SlotSet, owner: KnownNode): void {
     const { view, store } = this.parts.context;
     const lost = slots.intersection(view.myself.slots);
@@ -278,7 +293,10 @@ export class SlotOwnership {
     this.dropLost([...lost]);
   }
 
-  /** The replicas learn of the loss before the deletions, so that none of them claims a slot with a part of its keys. */
+  /**
+   * Deletes the keys of lost slots. The loss is replicated before the deletions, so that no replica claims a slot with only some of its
+   * keys.
+   */
   private dropLost(slots: readonly Slot[]): void {
     const { context, openSlots, slotDeletion } = this.parts;
     const lost = SlotSet.of(slots);
@@ -289,8 +307,8 @@ export class SlotOwnership {
   }
 
   /**
-   * Takes a greater configuration epoch than any other node, without an election. Null: this node's is the greatest
-   * already, there is no greater one, or slots are granted.
+   * Raises this node's config epoch above all others, without an election. Returns null if it is already the highest, if the epochs are
+   * exhausted, or while slots are granted.
    */
   bumpEpoch(): Epoch | null {
     const { view, store, log } = this.parts.context;

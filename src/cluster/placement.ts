@@ -1,6 +1,6 @@
 /**
- * How well this replica is placed to take over from its master, compared with the other candidates. Only an election
- * without a fixed delay needs that exactly (`cluster-election-delay fast`).
+ * Ranks this replica against the other candidates to replace its master. Only an election without a fixed delay
+ * (`cluster-election-delay fast`) needs the exact rank.
  */
 import { NO_EPOCH, type Epoch } from '../failover/epoch.js';
 import { rankByOffset } from '../failover/replica-ranking.js';
@@ -12,19 +12,19 @@ import type { KnownNode } from './view/node.js';
 export interface Standing {
   /** The number of replicas of the same master that have more data. */
   readonly rank: number;
-  /** The other replicas have told their offsets since the master stopped answering. */
+  /** Whether all other replicas have reported their offsets since the master stopped responding. */
   readonly isRankCertain: boolean;
-  /** The number of candidates that ask for votes before this one, though they have no more data. */
+  /** The number of candidates that request votes before this one, although they do not have more data. */
   readonly queue: number;
 }
 
 export class Placement {
-  /** The master that does not answer; null: this replica's master does. */
+  /** The unresponsive master for which offsets were requested; null while this replica's master responds. */
   private failing: KnownNode | null = null;
   private askedAtMs = 0;
-  /** The last epoch in which another candidate, of any shard, asked for votes. */
+  /** The last epoch in which another candidate, of any shard, requested votes. */
   rivalEpoch = NO_EPOCH;
-  /** The same for a replica of this shard that goes first. */
+  /** The last epoch in which a better-ranked replica of this shard requested votes. */
   betterRivalEpoch = NO_EPOCH;
 
   constructor(
@@ -33,10 +33,7 @@ export class Placement {
     private readonly lineage: Lineage,
   ) {}
 
-  /**
-   * The master does not answer. Asks the other replicas for their offsets, once. Any message has the offset, and they
-   * answer a PING at once.
-   */
+  /** Pings the other replicas once when the master stops responding. Their PONGs carry their current offsets. */
   compare(master: KnownNode): void {
     if (this.failing === master) return;
     this.failing = master;
@@ -44,21 +41,21 @@ export class Placement {
     for (const rival of this.rivals(master)) this.messenger.ping(rival);
   }
 
-  /** Another replica asks for votes. */
+  /** Records the vote request of another replica. */
   noteRival(rival: KnownNode, epoch: Epoch): void {
     this.rivalEpoch = epoch;
     const isAhead = rival.replicationOffset > this.lineage.offset || this.winsTie(rival);
     if (isAhead && rival.master === this.context.view.myself.master) this.betterRivalEpoch = epoch;
   }
 
-  /** The master answers again, or there is another one. */
+  /** Called when the master responds again or has been replaced. */
   forget(): void {
     this.failing = null;
   }
 
   /**
-   * The standing by Redis's rules: replicas that do not work any more count, too. A working one with the same data in the
-   * preferred zone, or with a lower handicap, comes first.
+   * This replica's rank by Redis's rules, which also count failed replicas. A working replica with the same data ranks first if it is in
+   * the preferred zone or has a lower election penalty.
    */
   rank(master: KnownNode): number {
     const { myself } = this.context.view;
@@ -78,7 +75,7 @@ export class Placement {
     return isFirst && this.hasSameData(rival);
   }
 
-  /** The standing among the replicas that work. */
+  /** This replica's rank among the working replicas. */
   standing(master: KnownNode): Standing {
     const { askedAtMs } = this;
     const rivals = this.rivals(master);
@@ -92,8 +89,8 @@ export class Placement {
   }
 
   /**
-   * Masters that have failed together with this one are replaced in the order of their ids. Otherwise their replicas
-   * would ask for votes in the same epoch, and none would get a majority.
+   * Counts the failed masters that are replaced before this replica's. Masters that fail together are replaced in the order of their ids,
+   * because otherwise their replicas would split the votes of one epoch.
    */
   private earlierElections(master: KnownNode): number {
     let count = 0;
@@ -123,7 +120,7 @@ export class Placement {
   }
 }
 
-/** Whether `a` is preferred to `b` for its zone, or else for its handicap. */
+/** Whether `a` is preferred to `b`: first by zone, then by election penalty. */
 function isPreferred(a: KnownNode, b: KnownNode): boolean {
   return a.isInPreferredZone === b.isInPreferredZone ? a.handicap < b.handicap : a.isInPreferredZone;
 }

@@ -1,7 +1,7 @@
 /**
- * Slots that this master had before it crashed, and that its nodes.conf does not have yet. An operator who moves a slot
- * tells all masters about the new owner, so the others know it. They see that the restarted master does not claim the
- * slot, and send it an UPDATE about itself. (Redis ignores such an UPDATE, and sends none.)
+ * Recovers slots that this master owned before a crash but had not yet saved in nodes.conf. An operator who moves a slot informs all
+ * masters of the new owner. When they see that the restarted master does not claim the slot, they send it an UPDATE about itself. (Redis
+ * ignores such an UPDATE, and sends none.)
  */
 import type { Bus } from './bus/bus.js';
 import type { MessageBody, MessageHeader } from './bus/message.js';
@@ -10,7 +10,7 @@ import type { NodeContext } from './node-context.js';
 import type { KnownNode } from './view/node.js';
 import { SlotSet } from './view/slots.js';
 
-/** A restarted master does not serve before the end of this time. Later it has no reason to take slots back. */
+/** A restarted master does not serve clients for this long, and accepts recovered slots only during that time. */
 const AFTER_START_MS = 2000;
 
 export class RecalledSlots {
@@ -22,12 +22,12 @@ export class RecalledSlots {
     private readonly messenger: Messenger,
   ) {}
 
-  /** This node joins the cluster again. */
+  /** Opens the recovery window when this node rejoins the cluster. */
   start(): void {
     this.endMs = this.context.nowMs + AFTER_START_MS;
   }
 
-  /** An operator takes slots from this node. */
+  /** Closes the recovery window, because an operator is removing slots from this node. */
   end(): void {
     this.endMs = -Infinity;
   }
@@ -36,13 +36,13 @@ export class RecalledSlots {
   remind(master: KnownNode, header: MessageHeader): void {
     const { context, bus } = this;
     const linkedMs = bus.linkTo(master)?.createdAtMs ?? -Infinity;
-    // Later it may have lost the slots in another way, and would get an UPDATE for each of its messages.
+    // Remind only a newly connected master. Later it may have lost the slots in another way, and would get an UPDATE for each message.
     if (context.nowMs - linkedMs > AFTER_START_MS) return;
     if (header.isServing || header.configEpoch !== master.configEpoch) return;
     if (!master.slots.isSubsetOf(new SlotSet(header.slots))) this.messenger.remind(master);
   }
 
-  /** Another node tells this one which slots it has. Returns whether there are slots to take back. */
+  /** Handles an UPDATE about this node's own slots. Returns whether it has recovered any. */
   accept(update: MessageBody & { type: 'update' }): boolean {
     const { view, store, log, nowMs } = this.context;
     const { myself } = view;

@@ -1,6 +1,6 @@
 /**
- * Receives the messages of the bus: finds the sender, then calls the part of the node that handles each piece of the
- * message. The order of the steps is Redis's.
+ * Receives the messages of the cluster bus: identifies the sender, then passes each section of the message to the component that handles
+ * it. The steps run in the same order as in Redis.
  */
 import type { BufferSource } from '../base/resp/shared-buffer.js';
 import { Origin, type PubSub } from '../engine/server/pubsub.js';
@@ -60,7 +60,7 @@ export class Receiver {
 
   constructor(private readonly parts: ReceiverParts) {}
 
-  /** @param bytes one whole message, which is valid only during the call */
+  /** @param bytes one complete message, which is valid only during the call */
   receive(link: BusLink, bytes: Buffer): void {
     const decoded = decodeMessage(bytes, this.parts.buffers.minSharedBytes);
     if (decoded.outcome !== 'message') {
@@ -77,7 +77,7 @@ export class Receiver {
     this.handle(link, message);
   }
 
-  /** The peer of this link has sent bytes that are not a message, or is not admitted. */
+  /** Logs that a peer has sent invalid bytes or has failed authentication. */
   receiveGarbage({ isAdmitted, remoteAddress }: BusLink): void {
     this.warnOnce(
       isAdmitted
@@ -222,7 +222,7 @@ export class Receiver {
     membership.handleExtensions(node, body.extensions);
   }
 
-  /** All types without gossip. Only members may send them. */
+  /** Handles all message types without gossip. Only members of the cluster may send them. */
   private handleOrder(
     link: BusLink,
     sender: KnownNode,
@@ -231,7 +231,7 @@ export class Receiver {
   ): void {
     const { context, detector, pubsub, voter, candidate, manualFailover, ownership, state } = this.parts;
     const { view } = context;
-    // The view may not have a promotion yet.
+    // Use the role in the header, because the view may not reflect a promotion yet.
     const origin = header.masterId === null ? Origin.OtherMaster : Origin.Unkept;
     switch (body.type) {
       case 'fail': {
@@ -246,7 +246,7 @@ export class Receiver {
         pubsub.publishToShard(body.channel, body.message, origin);
         return;
       case 'auth-req':
-        // A majority holds this master to have failed, and may elect its replica while this master still serves.
+        // A majority has marked this master as FAIL, and may elect its replica while this master still serves.
         if (sender.master === view.myself && !header.isForced && !view.electsInShard) state.countAsCutOff();
         voter.handleRequest(sender, header);
         candidate.handleRival(sender, header);

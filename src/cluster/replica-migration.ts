@@ -1,6 +1,6 @@
 /**
- * Moves this replica to a master that has lost all its replicas, if it is this one's turn (rules/migration-choice.ts). That discards
- * its data, so with `data-loss-guards` it first needs a working link to its master, and fresh answers from the nodes that stay.
+ * Replica migration: moves this replica to a master that has lost all its replicas, if rules/migration-choice.ts selects it. That discards
+ * the replica's data, so with `data-loss-guards` it first needs a working link to its master, and fresh PONGs from the nodes that stay.
  */
 import type { Replication } from '../replication/replication.js';
 import type { Messenger } from './messenger.js';
@@ -8,7 +8,7 @@ import type { NodeContext } from './node-context.js';
 import type { OwnRole } from './own-role.js';
 import { chooseMigration, keepsDataWithoutMe } from './rules/migration-choice.js';
 
-/** Older answers prove nothing, and the nodes are asked again. */
+/** After this time a PONG no longer proves that a node is up, and the nodes are pinged again. */
 const ANSWER_MS = 1000;
 const CHECK_MS = 100;
 
@@ -27,7 +27,7 @@ export class ReplicaMigration {
     const { values, view } = context;
     const barrier = values['cluster-migration-barrier'];
     const { target, againMs } = chooseMigration(view, nowMs, {
-      // It would give up its data, and with them a copy of acknowledged writes.
+      // A durable replica never migrates, because it would discard a copy of acknowledged writes.
       isAllowed: values['cluster-allow-replica-migration'] && !this.replication.group.isEnabled,
       barrier,
     });

@@ -1,6 +1,6 @@
 /**
- * Asks one replica whether it still has its link to its master. The messages of the bus do not tell that, so the question is
- * ROLE at the replica's port for clients, with the credentials of replication. Stock nodes answer it too.
+ * Asks one replica whether it is still connected to its master. Bus messages do not carry that, so the probe sends ROLE to the replica's
+ * client port, with the replication credentials. Stock nodes support this too.
  */
 import { CommandLink } from '../client/command-link.js';
 import { ReplyError, type Reply } from '../client/reply.js';
@@ -17,7 +17,7 @@ const UNCONNECTED_STATES: readonly Reply[] = ['connect', 'connecting'];
 
 export interface WitnessParts {
   readonly context: NodeContext;
-  /** The network of replication. */
+  /** The network that replication connections use. */
   readonly network: Network;
   readonly scheduler: WorkScheduler;
 }
@@ -25,7 +25,7 @@ export interface WitnessParts {
 export class ReplicaWitness {
   testimony: Testimony = 'awaited';
   private link: CommandLink | null = null;
-  /** Infinity while a question is under way. */
+  /** The time of the next probe; Infinity while one is in flight. */
   private nextMs = -Infinity;
   private hasWarned = false;
 
@@ -35,7 +35,7 @@ export class ReplicaWitness {
     private readonly evidenceSinceMs: number,
   ) {}
 
-  /** Asks if that is due. Returns the next deadline. */
+  /** Sends a probe if one is due. Returns the next deadline. */
   runDue(nowMs: number): number {
     if (nowMs < this.nextMs) return this.nextMs;
     this.nextMs = Infinity;
@@ -56,7 +56,7 @@ export class ReplicaWitness {
       onConnect: () => undefined,
       onClose: () => {
         this.link = null;
-        // CLIENT KILL or `maxclients` at the replica does not take back what it has said.
+        // A connection closed by CLIENT KILL or `maxclients` does not invalidate the replica's earlier `linked` response.
         this.take(this.testimony === 'linked' ? 'linked' : 'none');
       },
     });
@@ -71,7 +71,7 @@ export class ReplicaWitness {
     }
     if (reply[0] !== 'slave') return 'none';
     if (!UNCONNECTED_STATES.includes(reply[3])) return 'linked';
-    // An early failure without a successor would only take the slots out of service.
+    // If this replica never fails over, an early FAIL would only take the slots out of service.
     return this.replica.neverFailsOver ? 'none' : 'lost';
   }
 

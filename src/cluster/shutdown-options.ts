@@ -1,4 +1,4 @@
-/** Valkey's option SAFE of a shutdown, which concerns a master that still has slots at the end. */
+/** Valkey's SHUTDOWN SAFE, which refuses the shutdown of a master that still owns slots. */
 import type { Logger } from '../base/log/logger.js';
 import type { ShutdownParticipant } from '../engine/server/shutdown.js';
 import type { ClusterView } from './view/cluster-view.js';

@@ -1,12 +1,10 @@
 /**
- * Detects that this master's event loop stood still for longer than the node timeout, because the process was stopped
- * or executed one long command. In the meantime a replica may have replaced the master. The message that reports this
- * is still unread in a socket, and the master could execute commands of clients before it reads the message.
+ * Detects that this master's event loop has stalled for longer than the node timeout, because the process was stopped or ran one long
+ * command. A replica may have replaced the master meanwhile. The message that reports this is still unread in a socket, and the master
+ * could execute client commands before it reads that message.
  *
- * After a standstill the master therefore serves no keys for a while, so that the messages of other nodes can arrive.
- * The delay is that of a Redis master that returns from a minority. The master also holds the replies to writes that it
- * has not sent yet. If a replica has replaced it, it closes those connections instead of sending the replies, because the
- * writes are lost.
+ * So after a stall the master serves no keys for a while, as a Redis master does when it returns from a minority partition. It also holds
+ * the unsent replies to writes. If a replica has replaced it, it closes those connections instead of replying, because the writes are lost.
  */
 import type { Timer } from '../base/platform/platform.js';
 import { BeforeRepliesRank } from '../engine/server/before-replies.js';
@@ -17,7 +15,7 @@ import type { WorkScheduler } from './work-scheduler.js';
 
 /** The interval of the timer that shows that the event loop runs. */
 const CHECK_INTERVAL_MS = 100;
-/** A shorter standstill is normal for a process that shares its processor, even if the node timeout is shorter. */
+/** Shorter stalls are ignored even with a shorter node timeout, because they are normal on a shared CPU. */
 const SHORTEST_STANDSTILL_MS = 5 * CHECK_INTERVAL_MS;
 
 interface HeldReplies {
@@ -44,7 +42,7 @@ export class Standstill {
     });
   }
 
-  /** Starts or stops the timer. With shard elections the lease covers a standstill. */
+  /** Starts or stops the timer. With shard elections the leader's lease already protects against stalls. */
   update(): void {
     if (this.context.view.electsInShard) return this.close();
     if (this.timer !== null) return;
@@ -81,7 +79,10 @@ export class Standstill {
     this.lastOffset = this.server.replicationOffset;
   }
 
-  /** The other nodes wait for a slow command. If they have not, the replicas of a durable shard confirm none of this master's replies. */
+  /**
+   * Whether the stall was a slow command, which the other nodes wait for. If they did not wait, the replicas of a durable shard acknowledge
+   * none of this master's writes.
+   */
   private get isExcused(): boolean {
     const { stalls, standstillAtMs, platform } = this.server;
     const { durationMs, endMs } = stalls.lastSlow;
@@ -95,7 +96,7 @@ export class Standstill {
     this.extendDeadline();
     if (isExcused) return;
     const { view, log } = this.context;
-    // Only a replica can have taken over.
+    // Only a serving master with replicas can have been replaced.
     if (!view.myself.isMaster || !view.isServing || view.myself.replicas.size === 0) return;
     log.warning(
       'This node stalled for longer than the node timeout. It resumes serving once the other nodes ' +

@@ -16,7 +16,7 @@ export class StateMonitor {
     return nowMs < this.serving.rejoinMs(nodeTimeoutMs);
   }
 
-  /** Returns when the state can change without another event. */
+  /** Recomputes the cluster state. Returns the next time at which it can change without an event. */
   update(): number {
     const { view, values, nodeTimeoutMs, nowMs, log } = this.context;
     const wasServing = view.isServing;
@@ -29,17 +29,17 @@ export class StateMonitor {
     return againMs ?? Infinity;
   }
 
-  /**
-   * A replica may have replaced this master. Until the other nodes have had the time to say so, the master serves no
-   * keys, as after a partition.
-   */
+  /** Stops serving keys, as after a partition, until the other nodes have had time to report whether a replica has replaced this master. */
   countAsCutOff(): void {
     const { view, nowMs, log } = this.context;
     if (view.isServing) log.notice('Cluster state changed: fail');
     this.serving.countAsCutOff(view, nowMs);
   }
 
-  /** With shard elections the lease protects each reply, so the other masters do not matter. */
+  /**
+   * Whether this node serves, if its shard alone decides that; otherwise undefined. With shard elections the lease protects each reply, so
+   * the other masters do not matter.
+   */
   private get shardServes(): boolean | undefined {
     const { view, values } = this.context;
     const { myself } = view;

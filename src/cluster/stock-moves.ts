@@ -1,6 +1,6 @@
 /**
- * Translates what masters of Redis 8 and Valkey tell their replicas about slot moves into records (move-records.ts). A replica
- * then hides the keys of an import, and knows the state of each move if it replaces its master. Pure.
+ * Translates the slot migration commands that Redis 8 and Valkey masters replicate into slot move records (move-records.ts). A replica then
+ * hides the keys of an import, and knows the state of each move if it is promoted. Pure.
  *
  * These masters delete the keys of a failed import themselves, before or right after they announce its end.
  */
@@ -8,14 +8,14 @@ import { VALKEY_IMPORT_FIELD } from '../engine/persistence/rdb/reader.js';
 import { REDIS_MOVE_FIELD } from '../engine/persistence/snapshot/snapshot-frame.js';
 import { isWord, toLowerAscii } from '../base/resp/ascii.js';
 
-/** The states of a task of Redis after which nothing more arrives for it. */
+/** The final states of a Redis migration task. */
 const FINAL_STATES: ReadonlySet<string> = new Set(['completed', 'failed', 'canceled']);
 /** A snapshot of Valkey does not name the source of an import. */
 const UNKNOWN_SOURCE = '-';
 
 /**
- * The records for CLUSTER SYNCSLOTS. The steps between the beginning and the end of a move have none.
- * @param words the arguments after SYNCSLOTS
+ * The records for CLUSTER SYNCSLOTS. Only the start and the end of a move produce records.
+ * @param args the arguments after SYNCSLOTS
  */
 export function syncSlotsRecords(words: readonly string[]): string[] {
   const valueOf = (name: string): string => words[words.findIndex((word) => isWord(word, name)) + 1];
@@ -35,7 +35,7 @@ export function syncSlotsRecords(words: readonly string[]): string[] {
 }
 
 /**
- * The records for CLUSTER SETSLOT, which Valkey passes on to its replicas. The bus tells the new owner of a slot.
+ * The records for CLUSTER SETSLOT, which Valkey propagates to its replicas. The new owner of a slot is announced on the bus.
  * @param peerId the node that the command names, if any
  */
 export function setSlotRecords(masterId: string, slot: number, action: string, peerId: string): string[] {

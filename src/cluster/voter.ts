@@ -13,7 +13,7 @@ export class Voter {
     private readonly events: FailoverEventPublisher,
   ) {}
 
-  /** A replica asks for this master's vote. */
+  /** Handles a replica's request for this master's vote. */
   handleRequest(candidate: KnownNode, header: MessageHeader): void {
     const { view, nowMs, nodeTimeoutMs, log, store, values } = this.context;
     const request: VoteRequest = {
@@ -28,7 +28,7 @@ export class Voter {
     if (denial !== null) {
       const why = describeDenial(denial, request);
       if (why !== null) log.warning(`Failover auth denied to ${describeNode(candidate)}: ${why}`);
-      // A master that has died just after taking a new epoch cannot tell its replicas any more.
+      // A master that died right after raising its epoch could not inform its replicas, so send the candidate an UPDATE.
       const { master } = candidate;
       if (denial.why === 'newer-owner' && master !== null && view.ownerOf(denial.slot) === master)
         this.messenger.update(candidate, master);

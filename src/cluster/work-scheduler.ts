@@ -25,7 +25,7 @@ export class WorkScheduler {
     this.wake();
   }
 
-  /** Something happened that may have made work due. */
+  /** Schedules a run at the end of this turn, because an event may have made work due. */
   wake(): void {
     if (this.isScheduled || !this.isRunning) return;
     this.isScheduled = true;

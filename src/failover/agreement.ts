@@ -1,8 +1,8 @@
 /**
- * Agreement that a peer has failed: the failure reports of other nodes, and the threshold that makes them a fact.
+ * Agreement that a peer has failed: the failure reports of other nodes, and the threshold that confirms the failure.
  *
- * A report counts until it is withdrawn or too old. The caller gives the threshold: the quorum in Sentinel, the
- * majority of the masters in Cluster. The agreement is no consensus; it only permits an election.
+ * A report is valid until it is withdrawn or expires. The caller gives the threshold: the quorum in Sentinel, the majority of the masters
+ * in Cluster. The agreement is not consensus; it only permits an election.
  */
 import type { NodeId } from './identity.js';
 
@@ -21,7 +21,7 @@ export class FailureReports {
     this.#reportedMs.set(reporter, nowMs);
   }
 
-  /** Removes the report of `reporter`, which has taken it back or is no longer known. */
+  /** Removes the failure report of `reporter`, which has retracted it or is no longer known. */
   withdraw(reporter: NodeId): void {
     this.#reportedMs.delete(reporter);
   }
@@ -92,7 +92,7 @@ export class Agreement {
     return null;
   }
 
-  /** Takes over an agreement from another node (a FAIL message). True if there was no agreement yet. */
+  /** Adopts a failure that another node has confirmed (a FAIL message). True if there was no agreement yet. */
   adopt(nowMs: number): boolean {
     if (this.#sinceMs !== null) return false;
     this.#sinceMs = nowMs;

@@ -1,8 +1,8 @@
 /**
- * The election of a Redis Cluster replica: when it asks for votes, how long it waits for them, when it tries again.
+ * The election of a Redis Cluster replica: when it requests votes, how long it waits for them, and when it retries.
  *
- * Pure: the time and facts go in, the next step comes out; the caller persists and sends. There are two ways, see
- * `cluster-election-delay`: StandardCandidacy and FastCandidacy.
+ * Pure: the time and facts go in, the next step comes out; the caller persists and sends. `cluster-election-delay` selects one of two
+ * implementations: StandardCandidacy and FastCandidacy.
  */
 import type { Epoch } from './epoch.js';
 import type { NodeId } from './identity.js';
@@ -13,16 +13,16 @@ export interface CandidateFacts {
   readonly votesNeeded: number;
   /** The number of replicas of the same master that have more data. */
   readonly rank: number;
-  /** An operator ordered the failover, so there is no delay. */
+  /** An operator requested the failover, so the election starts without a delay. */
   readonly isManual: boolean;
-  /** All other working replicas have told how much data they have since the master stopped answering. */
+  /** All other healthy replicas have reported their offsets since the master stopped responding. */
   readonly isRankCertain: boolean;
   /** The number of other candidates, for this master or for others that have failed, that ask for votes first. */
   readonly queue: number;
   readonly currentEpoch: Epoch;
   /** The last epoch in which another candidate asked for votes. */
   readonly rivalEpoch: Epoch;
-  /** The same for a replica of the same master that goes before this one. */
+  /** The last epoch in which a better-ranked replica of the same master requested votes. */
   readonly betterRivalEpoch: Epoch;
   /** The greatest configuration epoch of any master: the last epoch that a candidate is known to have won. */
   readonly wonEpoch: Epoch;
@@ -35,9 +35,9 @@ export type CandidateStep =
   | { readonly kind: 'scheduled'; readonly delayMs: number; readonly rank: number }
   /** Another replica has more data, so the request is delayed further. */
   | { readonly kind: 'postponed'; readonly rank: number; readonly addedMs: number }
-  /** Open a new epoch, persist it, ask for votes in it, then call {@link Candidacy.asked}. */
+  /** Start a new epoch, persist it, request votes in it, then call {@link Candidacy.onVotesRequested}. */
   | { readonly kind: 'ask' }
-  /** Ask the masters that have not voted once more, in the same epoch, then call {@link Candidacy.asked}. */
+  /** Repeat the vote request, in the same epoch, to the masters that have not voted. Then call {@link Candidacy.onVotesRequested}. */
   | { readonly kind: 'repeat'; readonly epoch: Epoch }
   | { readonly kind: 'won'; readonly epoch: Epoch; readonly votes: number };
 
@@ -52,7 +52,7 @@ export interface Candidacy {
   step(nowMs: number, facts: CandidateFacts): CandidateStep;
   /** The caller has asked for votes in this epoch. */
   asked(epoch: Epoch, nowMs: number): void;
-  /** The caller may not ask for votes yet. The next `ask` comes at `untilMs`. */
+  /** The caller may not request votes yet, so the next `ask` step is deferred until `untilMs`. */
   holdBack(untilMs: number): void;
   /** Counts a vote. False if the vote does not belong to this attempt. */
   voted(voter: NodeId, voterEpoch: Epoch): boolean;
@@ -79,7 +79,7 @@ export class Ballot {
     this.#epoch = epoch;
   }
 
-  /** Counts a vote. False if it is from before the epoch. */
+  /** Counts a vote. False if the vote is from an epoch before the ballot's. */
   add(voter: NodeId, voterEpoch: Epoch): boolean {
     if (this.#epoch === null || voterEpoch < this.#epoch) return false;
     this.#voters.add(voter);

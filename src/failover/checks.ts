@@ -1,4 +1,4 @@
-/** The results of SENTINEL CKFAILOVER and CONFIG CKFAILOVER: a member tries the steps of a failover without their effect. */
+/** The results of SENTINEL CKFAILOVER and CONFIG CKFAILOVER, which dry-run the steps of a failover. */
 
 export const CHECK_CODES = [
   'ok',
@@ -10,7 +10,7 @@ export const CHECK_CODES = [
   'denied',
   /** The replica has no command of that name. */
   'unknown-command',
-  /** The replica refuses the order for another reason, or has refused a real one a short time ago. */
+  /** The replica rejects the role change for another reason, or has recently rejected a real one. */
   'refused',
   /** The member cannot save its file, and so it can neither vote nor change its role. */
   'unwritable',
@@ -20,7 +20,7 @@ export type CheckCode = (typeof CHECK_CODES)[number];
 
 export interface CheckResult {
   readonly code: CheckCode;
-  /** For people. Programs decide by the code. */
+  /** A human-readable explanation. Programs use `code` instead. */
   readonly reason: string;
 }
 
@@ -31,7 +31,7 @@ export interface Check extends CheckResult {
 }
 
 export interface Trial extends Pick<Check, 'subject' | 'name'> {
-  /** Calls back once, at once or later. May return a function that ends the work. */
+  /** Starts the check, and calls `done` once, synchronously or later. May return a function that cancels the check. */
   begin(done: (result: CheckResult) => void): (() => void) | void;
 }
 

@@ -1,19 +1,18 @@
 /**
- * The candidate that a sentinel supports for a short time after a vote. Pure.
+ * The candidate that a sentinel stays committed to for a short time after voting for it. Pure.
  *
- * Sentinels that fail over many masters are in different epochs. Two of them could win for the same master, one after the other,
- * and promote different replicas. So a voter refuses a second candidate while the first one is at work. A refusal is always
- * safe.
+ * Sentinels that fail over many masters are in different epochs. Two of them could win for the same master, one after the other, and
+ * promote different replicas. So a voter rejects a second candidate while the first one is at work. Rejecting a candidate is always safe.
  */
 import type { Elector } from './election-steps.js';
 import type { Epoch } from './epoch.js';
 import type { NodeId } from './identity.js';
 
-/** A leader tells of its result or its failure within this time, also when it is busy with other masters. */
+/** A leader reports its result or its failure within this time, even when it is busy with other masters. */
 export const COMMITMENT_MS = 2000;
 
 export class Commitment {
-  /** Null: this sentinel has won itself. */
+  /** The supported candidate; null if this sentinel itself won the election. */
   #peer: { readonly id: NodeId; readonly epoch: Epoch } | null = null;
   #untilMs = -Infinity;
 
@@ -27,7 +26,7 @@ export class Commitment {
     this.#untilMs = nowMs + COMMITMENT_MS;
   }
 
-  /** A peer has given up its attempt of that epoch. */
+  /** Ends the commitment to a peer that has given up its attempt in `epoch`. */
   release(id: NodeId, epoch: Epoch): void {
     if (this.#peer?.id === id && epoch >= this.#peer.epoch) this.end();
   }
@@ -36,7 +35,10 @@ export class Commitment {
     this.#untilMs = -Infinity;
   }
 
-  /** Whether a candidate gets no vote now. Stock sentinels do not report that they give up, so they bind nobody. */
+  /**
+   * Whether the commitment denies `candidate` a vote. A commitment to a stock sentinel is not binding, because stock sentinels do not
+   * report that they give up.
+   */
   excludes(candidate: NodeId, nowMs: number, peers: readonly Elector[]): boolean {
     const supported = this.#peer?.id;
     if (nowMs >= this.#untilMs || candidate === supported) return false;

@@ -1,14 +1,14 @@
 /**
- * `down-when-refused`: whether a master whose port refuses connections (refused-connections.ts) is suspected before its
- * timeout. Sentinels and cluster nodes keep one object for each group of a master and its replicas.
+ * `down-when-refused`: whether a master whose port refuses connections (refused-connections.ts) is suspected before its timeout. Sentinels
+ * and cluster nodes keep one object for each master with its replicas.
  *
- * - The replicas are the second witness. One of them must have lost the master, and none may still have a link to it.
- * - A request or a file may kill each new master in turn. The timeout applies to such a chain of failovers.
+ * - The replicas must corroborate the failure: at least one has lost its link to the master, and none still has one.
+ * - A request or a file may crash each new master in turn. The full timeout applies to such a chain of failovers.
  *
- * Only the suspicion comes sooner. Agreement, votes and the choice of the replica do not know of this rule. Pure.
+ * Only the suspicion comes sooner. Agreement, votes and replica selection are unaffected. Pure.
  */
 
-/** A replica's report on its link to the master. Only reports made after the evidence was complete count. */
+/** A replica's report on its link to the master. Only reports made after the refused connections marked the master as dead are used. */
 export type Testimony =
   | 'linked'
   | 'lost'
@@ -20,24 +20,27 @@ export type Testimony =
 export type Verdict =
   | { readonly kind: 'dead'; readonly fromMs: number }
   | { readonly kind: 'unproven' }
-  /** The master is dead, but the timeout applies because so many failovers came just before. */
+  /** The master is dead, but the full timeout applies because too many failovers came just before. */
   | { readonly kind: 'chain'; readonly failovers: number };
 
 export const UNPROVEN: Verdict = { kind: 'unproven' };
 
-/** How long a silent replica delays the verdict. */
+/** How long a replica that does not respond delays the verdict that the master is dead. */
 export const TESTIMONY_TIMEOUT_MS = 200;
-/** So many early failovers within {@link CHAIN_WINDOW_MS} are a chain. */
+/** This many early failovers within {@link CHAIN_WINDOW_MS} count as a chain of failovers. */
 export const CHAIN_LENGTH = 3;
 export const CHAIN_WINDOW_MS = 10_000;
-/** A small group has no replicas for so long a chain. Its last replica does not replace a master that has died this young. */
+/**
+ * The last replica does not replace, before the timeout, a master that died this soon after its promotion. A small group has too few
+ * replicas to reach {@link CHAIN_LENGTH}.
+ */
 export const YOUNG_MASTER_MS = 1000;
 const SHORTEST_QUESTION_GAP_MS = 2;
 const LONGEST_QUESTION_GAP_MS = 1000;
 
 /**
- * When to ask a replica again that has answered at `answeredMs`. It may have answered just before it saw its link break, so
- * the first gaps are short.
+ * When to probe a replica again after its response at `respondedAtMs`. The first intervals are short, because the replica may have
+ * responded just before it saw its link break.
  */
 export function nextQuestionMs(evidenceSinceMs: number, answeredMs: number): number {
   const gapMs = Math.max((answeredMs - evidenceSinceMs) / 2, SHORTEST_QUESTION_GAP_MS);
@@ -54,7 +57,10 @@ export class EarlySuspicion {
     this.#failoversMs = [...this.#failoversMs, nowMs].slice(-CHAIN_LENGTH);
   }
 
-  /** @param isSuspected only a link to the master ends a suspicion, because the failover takes the witnesses away */
+  /**
+   * @param isSuspected the master is already suspected. Only a replica with a link to it ends the suspicion, because the failover redirects
+   * the replicas that reported the loss
+   */
   judge(evidenceSinceMs: number, testimonies: readonly Testimony[], isSuspected: boolean): Verdict {
     if (testimonies.includes('linked')) return UNPROVEN;
     if (isSuspected) return { kind: 'dead', fromMs: evidenceSinceMs };
@@ -67,7 +73,7 @@ export class EarlySuspicion {
     return { kind: 'dead', fromMs: evidenceSinceMs + (awaited > 0 ? TESTIMONY_TIMEOUT_MS : 0) };
   }
 
-  /** Whether the verdict `chain` needs an event. True once for the same evidence. */
+  /** Whether to emit an event for the verdict `chain`. True only once for each series of refused connections. */
   shouldReportChain(evidenceSinceMs: number): boolean {
     if (this.#reportedEvidenceMs === evidenceSinceMs) return false;
     this.#reportedEvidenceMs = evidenceSinceMs;
@@ -75,7 +81,7 @@ export class EarlySuspicion {
   }
 }
 
-/** Why the timeout applies to a dead master, in words. */
+/** Explains to the operator why the full timeout applies to a dead master. */
 export function describeChain(failovers: number): string {
   const cause =
     failovers >= CHAIN_LENGTH

@@ -11,7 +11,7 @@ export interface Elector {
   readonly reachable: boolean;
   /** This sentinel suspects that the peer is down. */
   readonly suspected: boolean;
-  /** `extended`: starts in the order of ids and reports when it gives up. `stock`: Redis Sentinel's protocol. */
+  /** `extended`: the peer starts its candidacy in id order and reports when it gives up. `stock`: Redis Sentinel's protocol. */
   readonly protocol: 'extended' | 'stock' | 'unknown';
 }
 
@@ -26,15 +26,15 @@ export interface ElectionFacts {
   readonly failoverTimeoutMs: number;
   readonly electionTimeoutMs: number;
   /**
-   * An epoch that this sentinel has just opened for another master; null without one. An automatic attempt uses it too,
-   * because a later epoch would make stock voters refuse the requests that are on their way.
+   * An epoch that this sentinel has just started for another master; null without one. An automatic attempt reuses it, because a later
+   * epoch would make stock voters reject the vote requests in flight.
    */
   readonly sharedEpoch: Epoch | null;
   /** How many other masters of this sentinel are down as well. Their failovers keep all sentinels busy. */
   readonly otherFailures: number;
   /** The servers themselves refuse a promotion that would lose an acknowledged write. */
   readonly isDurable: boolean;
-  /** A replica is the master already. Its configuration needs an epoch, whatever the master's state is. */
+  /** A replica has already become master. The new configuration needs an epoch, whatever the state of the old master. */
   readonly hasSuccessor: boolean;
   /** The number of replicas that could be promoted now, and the reasons against the others. */
   readonly eligibleReplicas: number;
@@ -42,8 +42,8 @@ export interface ElectionFacts {
 }
 
 /**
- * `automatic`: after agreement. `forced`: ordered, without votes. `accepting-loss`: the same, and acknowledged writes may be
- * lost. `planned`: ordered, without votes, and the master switches over if it answers. `coordinated`: ordered, with votes.
+ * `automatic`: after ODOWN. The others are requested by an operator. `forced`: without votes. `accepting-loss`: without votes, and
+ * acknowledged writes may be lost. `planned`: without votes, as a switchover if the master responds. `coordinated`: with votes.
  */
 export type ElectionMode = 'automatic' | OrderedMode;
 export type OrderedMode = 'forced' | 'accepting-loss' | 'planned' | 'coordinated';
@@ -54,13 +54,13 @@ export type ElectionInput =
   | { readonly kind: 'order'; readonly mode: OrderedMode }
   | { readonly kind: 'own-vote-recorded'; readonly epoch: Epoch }
   | { readonly kind: 'own-vote-not-recorded'; readonly epoch: Epoch }
-  /** A peer replied to the vote request of `askedEpoch`. */
+  /** A peer replied to the vote request of `requestedEpoch`. */
   | { readonly kind: 'answer'; readonly voter: NodeId; readonly askedEpoch: Epoch; readonly vote: Vote }
   /** This sentinel voted for another candidate. */
   | { readonly kind: 'voted'; readonly candidate: NodeId; readonly epoch: Epoch }
   /** A peer announced its candidacy. Its vote request follows when its own vote is on disk. */
   | { readonly kind: 'rival-stands'; readonly rival: NodeId }
-  /** The candidate or leader of that epoch gave up. */
+  /** The candidate or leader of `epoch` gave up. */
   | { readonly kind: 'stood-down'; readonly leader: NodeId; readonly epoch: Epoch }
   /** The failover that this sentinel led ended without a new master. */
   | { readonly kind: 'leadership-failed'; readonly noGoodReplica: boolean };
@@ -76,14 +76,14 @@ export type ElectionReport =
 
 export type ElectionAction =
   | { readonly do: 'report'; readonly occurrence: ElectionReport }
-  /** Write the vote to disk, then pass `then` in. If that fails, withhold the vote and pass `otherwise` in. */
+  /** Write the vote to disk, then feed the input `then` to the election. If the write fails, withhold the vote and feed `otherwise`. */
   | {
       readonly do: 'persist';
       readonly epoch: Epoch;
       readonly then: ElectionInput;
       readonly otherwise: ElectionInput;
     }
-  /** Announce the candidacy to the extended peers, without vote and epoch: they are not on disk yet. */
+  /** Announce the candidacy to peers that use the extended protocol. The vote and epoch are left out, because they are not on disk yet. */
   | { readonly do: 'announce' }
   | { readonly do: 'request-votes'; readonly epoch: Epoch }
   /** Tell the peers that this attempt is over, so that they do not wait for it. */

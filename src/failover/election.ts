@@ -39,11 +39,11 @@ export interface ElectionContext {
   readonly randomInteger: (bound: number) => number;
 }
 
-/** The time between two neighbours in the order of ids. It covers the delivery of an announcement. */
+/** The delay between the candidacies of two sentinels that are adjacent in id order. It covers the delivery of an announcement. */
 export const STAND_SPACING_MS = 10;
 /** How long a sentinel waits for the vote request of an announced candidate, whose disk may be slow. */
 export const RIVAL_REQUEST_TIMEOUT_MS = 300;
-/** A busy candidate finishes the write that is under way and then writes its vote. Each write takes three turns. */
+/** A busy candidate finishes the disk write in progress and then writes its vote. Each write takes three event loop turns. */
 const RIVAL_REQUEST_LAGS = 6;
 
 type Phase =
@@ -67,7 +67,7 @@ type Phase =
 /** A time before which this sentinel does not ask for votes. */
 interface Backoff {
   readonly untilMs: number;
-  /** The candidate that this sentinel voted for; null after an own failed attempt. */
+  /** The candidate that this sentinel voted for; null after a failed attempt of this sentinel. */
   readonly leader: NodeId | null;
   readonly epoch: Epoch;
   announced: boolean;
@@ -82,11 +82,11 @@ export class Election {
   /** The candidate that announced itself, and how long its vote request is waited for. */
   #rival: { readonly id: NodeId; readonly untilMs: number } | null = null;
   readonly #commitment = new Commitment();
-  /** No replica could be promoted in the last attempt: until then the next one waits until one can be. */
+  /** After an attempt that found no replica to promote, the next attempt waits for an eligible replica, at most until this time. */
   #awaitReplicaUntilMs = -Infinity;
   /** Failed attempts since the last success or recovery. */
   #failures = 0;
-  /** The last reported reason against an attempt. Repetitions are not reported. */
+  /** The last reported reason for not starting an attempt. Repetitions are not reported. */
   #publishedHold = '';
 
   constructor(context: ElectionContext) {
@@ -107,7 +107,7 @@ export class Election {
     return this.#phase.name === 'leading';
   }
 
-  /** The failover was ordered without votes. */
+  /** Whether an operator requested the failover in a mode that needs no votes. */
   get forced(): boolean {
     return this.#mode !== null && isWithoutVotes(this.#mode);
   }
@@ -265,7 +265,7 @@ export class Election {
       this.#phase = { name: 'waiting', standAtMs: nowMs + before.length * (STAND_SPACING_MS + lagMs(facts)) };
   }
 
-  /** Reports the wait once, and ends it when the candidate it is for is dead. */
+  /** Reports the backoff once, and ends it when the leader that this sentinel waits for is dead. */
   #considerBackoff(backoff: Backoff, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     if (backoff.leader !== null && mayRetrySoon(facts)) {
       const leader = facts.peers.find((peer) => peer.id === backoff.leader);
@@ -369,7 +369,7 @@ export class Election {
     const ballots: Ballot[] = [];
     if (this.#phase.name === 'collecting') {
       ballots.push({ cast: self });
-      // If the next attempt is far away, this one also waits for unreachable voters.
+      // If a retry is far away, the current attempt also waits for unreachable voters.
       const waitForAll = !mayRetrySoon(facts);
       for (const peer of facts.peers) {
         const vote = this.#phase.answers.get(peer.id);
@@ -390,14 +390,16 @@ export class Election {
     );
   }
 
-  /** Another sentinel announced its candidacy. Of two that have just begun, the one with the greater id gives up. */
+  /**
+   * Handles the announced candidacy of another sentinel. Of two candidates that have just started, the one with the greater id gives up.
+   */
   #takeAnnouncement(rival: NodeId, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     const phase = this.#phase;
     if (phase.name === 'leading' || phase.name === 'collecting') return;
     if (phase.name === 'recording') {
       if (phase.mode === 'automatic' && rival < this.#context.self) {
         this.#abort('rival', rival, nowMs, facts, actions);
-        // The rival may need this vote, because it may be in the same epoch.
+        // Retract the vote for this sentinel, because the rival may be in the same epoch and need it.
         this.#context.ledger.retract(this.#context.subject, phase.epoch);
       }
       return;
@@ -475,7 +477,7 @@ export class Election {
     this.#awaitReplicaUntilMs = nowMs + longestHoldMs(facts);
   }
 
-  /** When this sentinel no longer waits for a replica that can be promoted; null if time does not end that. */
+  /** When this sentinel stops waiting for a replica that can be promoted; null if the wait has no deadline. */
   get #holdEndMs(): number | null {
     return Number.isFinite(this.#awaitReplicaUntilMs) ? this.#awaitReplicaUntilMs : null;
   }
@@ -502,12 +504,12 @@ function isWithoutVotes(mode: ElectionMode): boolean {
   return mode !== 'automatic' && mode !== 'coordinated';
 }
 
-/** Whether the group needs another configuration than the one with the present master. */
+/** Whether the group needs a new configuration: the master has failed, or a replica has already replaced it. */
 function isMasterMissing(facts: ElectionFacts): boolean {
   return facts.confirmed || facts.hasSuccessor;
 }
 
-/** Identifies a reason for reporting it once. Ages are left out, because they change all the time. */
+/** The key by which a hold reason is reported only once. Ages are left out, because they change all the time. */
 function holdKey(reason: HoldReason): string {
   switch (reason.cause) {
     case 'no-quorum':

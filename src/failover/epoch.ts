@@ -24,7 +24,7 @@ export function parseEpoch(text: string): Epoch | null {
 }
 
 /**
- * Makes an epoch from a number of this process.
+ * Makes an epoch from a locally computed number.
  * @throws RangeError outside 0..2^63-1, which is a broken invariant and never caused by a peer
  */
 export function toEpoch(value: bigint | number): Epoch {

@@ -22,7 +22,7 @@ export interface EventOrigin {
 /** The stages of the leader, in their order. */
 export type LeaderStage = 'selecting' | 'sending-promotion' | 'awaiting-promotion' | 'reconfiguring';
 
-/** How far a replica has come in following the new master. */
+/** A replica's progress in switching to the new master. */
 export type ReconfigurationStage = 'sent' | 'in-progress' | 'done' | 'timed-out' | 'sent-best-effort';
 
 /** Why a failover attempt ended without a new master. */
@@ -70,7 +70,7 @@ export type HoldReason =
     }
   | {
       readonly cause: 'own-candidacy';
-      /** Its durable group does not confirm that it has all acknowledged writes. */
+      /** The replica's durable group does not confirm that the replica has all acknowledged writes. */
       readonly why: 'not-safe';
       readonly refusal: string;
     };
@@ -99,11 +99,11 @@ export type FailoverOccurrence =
   | { readonly kind: 'lapsed'; readonly master: PeerReference }
   /** The master's port refuses connections and its replicas have lost it, so it is suspected before its timeout. */
   | { readonly kind: 'found-dead'; readonly master: PeerReference }
-  /** The same, but the timeout applies, because so many early failovers came just before. */
+  /** The master is found dead, but the full timeout applies, because too many early failovers came just before. */
   | { readonly kind: 'chain-stopped'; readonly master: PeerReference; readonly failovers: number }
-  /** The master has come back with less than this replica has. */
+  /** The master has come back with less data than this replica has. */
   | { readonly kind: 'master-refused'; readonly master: PeerReference; readonly peer: PeerReference }
-  /** A node of a cluster that has failed for long is no member any more. */
+  /** A cluster node that has been down for a long time was removed from the cluster. */
   | { readonly kind: 'node-forgotten'; readonly master: PeerReference; readonly peer: PeerReference }
   | { readonly kind: 'epoch-advanced' }
   | { readonly kind: 'held-back'; readonly master: PeerReference; readonly reason: HoldReason }
@@ -113,7 +113,7 @@ export type FailoverOccurrence =
       readonly master: PeerReference;
       /** An operator permits the loss of acknowledged writes (durable groups). */
       readonly acceptsLoss?: true;
-      /** Why this replica is the right one, in words. */
+      /** A human-readable explanation of why this replica is the best candidate. */
       readonly reasons?: string;
     }
   | {
@@ -133,9 +133,9 @@ export type FailoverOccurrence =
       readonly kind: 'elected';
       readonly master: PeerReference;
       readonly electedEpoch: Epoch;
-      /** An operator has ordered the failover. */
+      /** An operator requested the failover. */
       readonly forced: boolean;
-      /** The master of the shard runs, but cannot serve. The voters did not hold it to have failed. */
+      /** The shard's master is running but cannot serve. The voters did not consider it failed. */
       readonly masterIsUnable?: true;
     }
   | {
@@ -149,7 +149,7 @@ export type FailoverOccurrence =
       readonly kind: 'replica-chosen';
       readonly master: PeerReference;
       readonly peer: PeerReference;
-      /** Why this replica is the right one, in words. */
+      /** A human-readable explanation of why this replica was chosen. */
       readonly reasons?: string;
     }
   /** The chosen replica lacks acknowledged writes, so the leader chooses again. */
@@ -179,7 +179,7 @@ export type FailoverOccurrence =
 /** An event with its origin. */
 export type FailoverEvent = EventOrigin & FailoverOccurrence;
 
-/** The fields of an event in the JSON log. Members become addresses, and the parts of a reason become fields of their own. */
+/** The fields of an event in the JSON log. Peers become addresses, and a reason is flattened into top-level fields. */
 export function logFieldsOf(
   { kind, ...parts }: FailoverOccurrence,
   epoch: Epoch,

@@ -1,19 +1,18 @@
 /**
- * `cluster-election-delay fast`: the replica asks for votes as soon as it knows that no other one goes first. That
- * needs no fixed delay:
+ * `cluster-election-delay fast`: a replica requests votes as soon as it knows that no other replica goes first, without a fixed delay.
  *
- * - The other replicas tell how much data they have. The one with the most data asks at once; the others give it time
- *   to win. If one does not tell, the replica waits for a short time only.
- * - Candidates that would take the same epoch, and divide the votes between them, stand in a queue. The next one asks
- *   when the first has won, or after a short time.
+ * - The other replicas report their offsets. The one with the most data requests votes immediately, and the others give it time to win. A
+ *   replica that does not report is awaited only briefly.
+ * - Candidates that would use the same epoch, and split the votes, form a queue. The next one requests votes when the first has won, or
+ *   after a short time.
  *
- * A request without enough votes is repeated soon. Masters that had not voted yet can still do so in the same epoch. If
- * another candidate has begun a newer epoch, they cannot, so the replica opens a new one. A Redis master votes for
- * replicas of one master only once in twice the node timeout. So the pauses double up to a longer one than that.
+ * A request without enough votes is repeated soon. Masters that have not voted yet can still do so in the same epoch. If another candidate
+ * has started a newer epoch they cannot, so the replica starts a new one too. A Redis master votes for the replicas of one master only once
+ * in twice the node timeout, so the backoff doubles until it exceeds that time.
  *
- * A master that has voted for a replica gives no vote to the other replicas of that shard for the same time, and each
- * repeated request begins that time anew. Two replicas could so keep half of the voters each for ever. The worse placed
- * one pauses until its voters are free. If they do not hear each other, pauses of random length separate them.
+ * A master that has voted for a replica rejects the other replicas of that shard for the same period, and each repeated request restarts
+ * the period. Two replicas could thus hold half of the voters each for ever. So the worse-ranked one pauses until its voters are free. If
+ * the two cannot hear each other, random backoffs separate them.
  */
 import { Ballot, type Candidacy, type CandidateFacts, type CandidateStep } from './candidacy.js';
 import type { Epoch } from './epoch.js';
@@ -21,24 +20,24 @@ import type { NodeId } from './identity.js';
 
 /** The time for a replica with more data to win its election. If it runs Redis, it asks after 1.1 s at the latest. */
 const RANK_DELAY_MS = 1200;
-/** Limits of the time for one candidate in the queue: messages there and back, and two writes to disk. */
+/** Bounds of the time slot of one candidate in the queue: a round trip and two disk writes. */
 const SHORTEST_TURN_MS = 50;
 const LONGEST_TURN_MS = 250;
-/** So many requests are made in one epoch, because a vote may have been lost. */
+/** The number of vote requests in one epoch. The request is repeated because a vote may have been lost. */
 const REQUESTS_PER_EPOCH = 3;
 
 interface Attempt {
   readonly startedMs: number;
-  /** The caller may not ask for votes before. */
+  /** The caller may not request votes before this time. */
   heldBackUntilMs: number;
-  /** Since when the candidate at the head of the queue has had its turn. */
+  /** When the time slot of the candidate at the head of the queue began. */
   turnSinceMs: number;
   queue: number;
   /** The last epoch in which somebody asked for votes. */
   seenEpoch: Epoch;
   /** The time of the last request. */
   askedMs: number;
-  /** Separates candidates that do not know of each other. */
+  /** Jitter that separates candidates that do not know of each other. */
   randomMs: number;
   requests: number;
   requestsInEpoch: number;
@@ -49,7 +48,7 @@ export class FastCandidacy implements Candidacy {
   readonly #ballot = new Ballot();
   readonly #draw: (bound: number) => number;
 
-  /** @param draw returns a uniformly distributed integer in [0, bound) */
+  /** @param randomInteger returns a uniformly distributed integer in [0, bound) */
   constructor(draw: (bound: number) => number) {
     this.#draw = draw;
   }
@@ -123,7 +122,7 @@ export class FastCandidacy implements Candidacy {
     return { kind: 'scheduled', delayMs, rank: facts.rank };
   }
 
-  /** When a candidate has won, or has just asked for votes, the others in the queue wait from then on. */
+  /** Restarts the wait in the queue when another candidate has won or has just requested votes. */
   #followQueue(attempt: Attempt, nowMs: number, { queue, currentEpoch }: CandidateFacts): void {
     if (queue === attempt.queue && currentEpoch === attempt.seenEpoch) return;
     attempt.queue = queue;
@@ -143,7 +142,7 @@ function patienceMs({ requests, randomMs }: Attempt, epoch: Epoch, facts: Candid
   return (facts.betterRivalEpoch >= epoch ? 2 * boundMs : longestMs) + placeDelayMs(facts) + spreadMs;
 }
 
-/** How long the replicas with more data, and those that have not told how much they have, go first. */
+/** The head start of replicas that have more data or have not reported their offset. */
 function placeDelayMs(facts: CandidateFacts): number {
   return facts.rank * RANK_DELAY_MS + (facts.isRankCertain ? 0 : turnMs(facts));
 }

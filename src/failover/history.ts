@@ -1,4 +1,4 @@
-/** The steps of the last failovers that a sentinel or a cluster node has seen, in words. Pure; a restart forgets them. */
+/** Descriptions of the steps of the last failovers that a sentinel or a cluster node has seen. Pure, and kept only in memory. */
 import type { FailoverEvent } from './events.js';
 import { addressOf } from './identity.js';
 import { describeRefusal, type Ranking } from './replica-ranking.js';
@@ -14,13 +14,13 @@ export interface HistoryStep {
   /** The address of the replica that the step is about; empty without one. */
   readonly replica: string;
   readonly text: string;
-  /** At a suspicion: how long the master had not answered. */
+  /** For a suspicion: how long the master had not responded. */
   readonly silentMs?: number;
-  /** Only for the steps of an election, and for the switch to its winner. */
+  /** Set only for the steps of an election, and for the switch to its winner. */
   readonly epoch?: string;
 }
 
-/** About 15 failovers of one master. */
+/** Enough for about 15 failovers of one master. */
 const STEPS_PER_MASTER = 256;
 const MOST_MASTERS = 1024;
 
@@ -39,7 +39,7 @@ export class FailoverHistory {
     const { name } = event.master;
     const steps = this.#steps.get(name) ?? [];
     const last = steps.at(-1);
-    // Short suspicions and repeated refusals must not push failovers out.
+    // Brief suspicions and repeated refusals must not push failovers out of the history.
     if (event.kind === 'cleared' && last?.event === 'suspected') return void steps.pop();
     if (last?.text === text || (event.kind === 'cleared' && last === undefined)) return;
     const peer =

@@ -1,33 +1,33 @@
-/** The types of a leadership: its facts, inputs, reports and actions. */
+/** The types of a sentinel's work as failover leader: its facts, inputs, reports and actions. */
 import type { Epoch } from './epoch.js';
 import type { AbortReason, LeaderStage, ReconfigurationStage } from './events.js';
 import type { EligibilityLimits, ReplicaFacts } from './replica-ranking.js';
 
-/** How the new master comes about. */
+/** How the leader of a failover installs the new master. */
 export type Succession =
-  /** A replica is ordered to become master. */
+  /** The leader promotes a replica. */
   | 'promotion'
-  /** The same, even if acknowledged writes are lost. */
+  /** The leader promotes a replica even if acknowledged writes are lost. */
   | 'lossy-promotion'
-  /** The living master is ordered to hand over. */
+  /** The leader instructs the live master to switch over. */
   | 'hand-over'
-  /** The same, but a replica is promoted if the master does not answer. */
+  /** A switchover, but a replica is promoted directly if the master does not respond. */
   | 'planned-hand-over'
-  /** A replica is the master already, and only the configuration is missing. */
+  /** A replica has already become master, and only the sentinels' configuration is missing. */
   | 'adoption';
 
 /** A replica as its INFO replies describe it. */
 export interface LedReplica extends ReplicaFacts {
   /** The number of INFO replies received so far. */
   readonly reportNumber: number;
-  /** It reports the role master. */
+  /** The replica reports the role master. */
   readonly reportsMaster: boolean;
-  /** It reports the promoted replica as its master, and whether that link is up. */
+  /** Whether the replica reports the promoted server as its master, and whether that link is up. */
   readonly followsPromoted: boolean;
   readonly masterLinkUp: boolean;
-  /** Its next INFO will show whether it may get REPLICAOF. */
+  /** The replica's next INFO will show whether REPLICAOF may be sent to it. */
   readonly isAwaited?: boolean;
-  /** It must not get REPLICAOF, because that could destroy data. */
+  /** REPLICAOF must not be sent to the replica, because that could destroy data. */
   readonly isLeftAlone?: boolean;
 }
 
@@ -35,13 +35,13 @@ export interface LeadershipFacts {
   /** False in TILT mode: no step begins, but results of earlier steps are recorded. */
   readonly acting: boolean;
   readonly replicas: readonly LedReplica[];
-  /** The limits for the choice. The leadership adds its own limit for the age of INFO. */
+  /** The limits for replica selection. The leader adds a limit of its own for the age of INFO. */
   readonly limits: EligibilityLimits;
   readonly failoverTimeoutMs: number;
   readonly reconfigurationTimeoutMs: number;
-  /** The failure of a durable group's master is agreed upon, so it cannot hand over. */
+  /** The sentinels agree that the master of a durable group has failed, so a switchover is impossible. */
   readonly isMasterLost: boolean;
-  /** The master of a durable group takes no connections, so an order to hand over has no effect. */
+  /** The master of a durable group accepts no connections, so a switchover command has no effect. */
   readonly isMasterClosed: boolean;
   /** For how long the master has not answered. */
   readonly masterSilentMs: number;
@@ -55,9 +55,9 @@ export interface LeadershipFacts {
 export type LeadershipInput =
   /** The facts changed, or {@link Leadership.wakeAtMs} has come. */
   | { readonly kind: 'look' }
-  /** The master refused FAILOVER or the fence. `isUnavailable`: it refuses writes too. */
+  /** The master rejected FAILOVER or the fencing REPLICAOF. `isUnavailable`: the master rejects writes too. */
   | { readonly kind: 'master-refused'; readonly text: string; readonly isUnavailable: boolean }
-  /** The master takes no more writes, and its stream ends at this offset. */
+  /** The fenced master accepts no more writes, and its replication stream ends at this offset. */
   | { readonly kind: 'master-fenced'; readonly offset: bigint }
   /** `isUnsafe`: the replica may lack an acknowledged write. */
   | { readonly kind: 'promotion-refused'; readonly text: string; readonly isUnsafe: boolean }
@@ -66,7 +66,7 @@ export type LeadershipInput =
   | { readonly kind: 'configuration-recorded' }
   | { readonly kind: 'configuration-not-recorded' };
 
-/** The reason for the choice of a plain server to which the master has handed over. */
+/** The reason given for choosing a non-durable server to which the master has already switched over. */
 export const HAS_TAKEN_OVER = 'it has taken over already';
 
 export type LeadershipReport =
@@ -80,35 +80,35 @@ export type LeadershipReport =
 
 export type LeadershipAction =
   | { readonly do: 'report'; readonly occurrence: LeadershipReport }
-  /** Ask every replica for INFO, unless it has been asked since then. */
+  /** Request INFO from every replica that has had no such request since `sinceMs`. */
   | { readonly do: 'ask-all'; readonly sinceMs: number }
-  /** Order the replica to become master, and ask for its INFO right after that. */
+  /** Promote the replica, and request its INFO right afterwards. */
   | { readonly do: 'promote'; readonly replica: string; readonly acceptsLoss: boolean }
-  /** Order the live master to hand over to the replica. */
+  /** Instruct the live master to switch over to the replica. */
   | { readonly do: 'hand-over'; readonly replica: string; readonly timeoutMs: number }
   | { readonly do: 'cancel-hand-over' }
-  /** Make the master a replica of nobody, so that it takes no writes while its replicas catch up. */
+  /** Fence the master: make it a replica of nobody, so that it accepts no writes while its replicas catch up. */
   | { readonly do: 'fence'; readonly replica: string }
   /** Make the fenced server the master again. */
   | { readonly do: 'unfence' }
   /** Make the replaced master follow the promoted replica, if it answers. */
   | { readonly do: 'demote-master'; readonly to: string; readonly isFenced: boolean }
-  /** The master and this replica have exchanged their roles by themselves, which neither their files nor their clients know. */
+  /** The master and this replica have swapped roles by themselves; update their configuration files and their clients. */
   | { readonly do: 'complete-hand-over'; readonly replica: string }
-  /** Write the configuration with this replica as master and `epoch` to disk, then pass `then` in. */
+  /** Write the configuration with this replica as master and `epoch` to disk, then feed the input `then` to the state machine. */
   | {
       readonly do: 'persist';
       readonly epoch: Epoch;
       readonly then: LeadershipInput;
       readonly otherwise: LeadershipInput;
     }
-  /** Make the replicas of a durable group follow the new master at once. Their orders with all steps come later. */
+  /** Point the replicas of a durable group at the new master immediately. Their complete reconfiguration follows later. */
   | { readonly do: 'gather'; readonly replicas: readonly string[]; readonly to: string }
   /** Let the server of a durable group save its new role in its configuration file. */
   | { readonly do: 'save-role'; readonly replica: string }
-  /** Let the replica of a durable group close the connections of its clients, so that they ask for the servers again. */
+  /** Make the replica of a durable group disconnect its clients, so that they rediscover the servers. */
   | { readonly do: 'disconnect-clients'; readonly replica: string }
-  /** Tell clients, servers and sentinels the new address. */
+  /** Announce the new master's address to clients, servers and sentinels. */
   | { readonly do: 'advertise'; readonly replica: string }
   /** Make the replica follow the promoted one. */
   | { readonly do: 'point'; readonly replica: string; readonly to: string }

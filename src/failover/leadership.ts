@@ -1,20 +1,17 @@
 /**
- * The work of an elected leader: choose a replica, promote it, record the new configuration, and reconfigure the other
- * replicas.
+ * The work of an elected leader: choose a replica, promote it, record the new configuration, and reconfigure the other replicas.
  *
- * The choice waits a short time for INFO replies newer than the failure, because older ones do not tell which replica
- * has the most data now. The new address is advertised only when the promoted server reports the role master and the
- * configuration epoch is on disk. Each step follows as soon as its facts are known. The failover timeout limits each
- * stage.
+ * The selection waits briefly for INFO replies newer than the failure, because older ones do not show which replica has the most data now.
+ * The new address is advertised only when the promoted server reports the role master and the configuration epoch is on disk. Each step
+ * follows as soon as its facts are known. The failover timeout limits each stage.
  *
- * In a durable group the chosen replica asks the other members before it becomes master, and refuses if it may lack an
- * acknowledged write. INFO from after the refusal shows who has more, so the leader chooses again at once. The new
- * master acknowledges nothing before replicas follow it, so they are ordered to while the configuration is written, and the
- * servers save their roles only afterwards. If a replica has become master without this sentinel, only the configuration is
- * missing.
+ * In a durable group the chosen replica polls the other members before it becomes master, and refuses if it may lack an acknowledged write.
+ * INFO from after the refusal shows who has more, so the leader chooses again immediately. The new master acknowledges nothing until
+ * replicas follow it, so they are redirected while the configuration is written, and the servers save their roles only afterwards. If a
+ * replica has become master without this sentinel, only the configuration is missing.
  *
- * A switchover loses no write: the master runs FAILOVER. If it refuses that, it is fenced by REPLICAOF, which sentinels may
- * always send, and the replica is promoted when it has the master's last byte.
+ * A switchover loses no write: the master runs FAILOVER. If it rejects that, it is fenced by REPLICAOF, which sentinels may always send,
+ * and the replica is promoted when it has the master's last byte.
  *
  * Pure: facts and the time go in, actions come out.
  */
@@ -33,17 +30,17 @@ import { Reconfigurations } from './reconfigurations.js';
 import { compareReplicas, rankReplicas, type EligibilityLimits } from './replica-ranking.js';
 import { catchUpMs, drainTimeoutMs, silenceLimitMs } from './switchover-timeouts.js';
 
-/** How long the choice waits for missing INFO replies when one eligible replica has replied. */
+/** How long replica selection waits for missing INFO replies once one eligible replica has replied. */
 export const FRESH_REPORT_TIMEOUT_MS = 50;
-/** How long the choice waits when no eligible replica has replied, and before a hand-over. */
+/** How long replica selection waits when no eligible replica has replied, and before a switchover. */
 const ANY_REPORT_TIMEOUT_MS = 1000;
 /** The wait before the next attempt to write the configuration. */
 const RECORD_RETRY_MS = 100;
-/** How often the leader chooses in one failover of a durable group. Offsets change only until the master is dead. */
+/** How many times the leader may select a replica in one failover of a durable group. Offsets change only until the master is dead. */
 const MAX_CHOICES = 3;
 /**
- * How long a replica of a durable group may ask the other members. It answers nothing else on that connection meanwhile, so
- * its silence is no reason to give up.
+ * How long a replica of a durable group may poll the other members before its promotion. It responds to nothing else on that connection
+ * meanwhile, so its silence is no reason to give up.
  */
 const DURABLE_PROMOTION_TIMEOUT_MS = 5000;
 
@@ -58,7 +55,7 @@ type Stage =
   | {
       readonly name: 'selecting';
       readonly sinceMs: number;
-      /** The previous choice, which lacked acknowledged writes. */
+      /** The previously chosen replica, which lacked acknowledged writes. */
       readonly refused: RefusedChoice | null;
     }
   | {
@@ -79,7 +76,7 @@ type Stage =
       readonly name: 'recording';
       readonly sinceMs: number;
       readonly replica: string;
-      /** When to write again after a failure; null during the write. */
+      /** When to retry a failed write of the configuration; null during the write. */
       readonly retryAtMs: number | null;
     }
   | { readonly name: 'reconfiguring'; readonly sinceMs: number; readonly replica: string }
@@ -90,20 +87,18 @@ export class Leadership {
   #succession: Exclude<Succession, 'planned-hand-over'>;
   readonly #isPlanned: boolean;
   #isFenced = false;
-  /** The choice only considers INFO from this time on. */
+  /** Replica selection only considers INFO replies from this time on. */
   #freshSinceMs: number;
   #choices = 0;
-  /** Replicas of a durable group have been ordered to follow the new master, and it has saved its role. */
+  /** Durable groups: whether the replicas have been redirected to the new master, and whether that master has saved its role. */
   #hasGathered = false;
   #isRoleSaved = false;
-  /** The servers of a plain group have exchanged their roles without this sentinel. */
+  /** The servers of a non-durable group have swapped roles without this sentinel. */
   #isAdopted = false;
   #stage: Stage;
   readonly #reconfigurations = new Reconfigurations();
 
-  /**
-   * @param freshSinceMs when the failure was agreed upon, or the failover ordered: older INFO does not count
-   */
+  /** @param freshSinceMs when the failure was agreed upon or the failover requested; older INFO is ignored */
   constructor(epoch: Epoch, nowMs: number, freshSinceMs: number, succession: Succession) {
     this.epoch = epoch;
     this.#isPlanned = succession === 'planned-hand-over';
@@ -125,7 +120,7 @@ export class Leadership {
     return this.#succession === 'lossy-promotion';
   }
 
-  /** The master has been ordered to run FAILOVER, which has not ended yet. */
+  /** The master has been sent FAILOVER, which has not ended yet. */
   get isMasterPaused(): boolean {
     return this.#succession === 'hand-over' && this.#stage.name === 'awaiting-promotion';
   }
@@ -257,7 +252,7 @@ export class Leadership {
     )
       return;
     this.#isFenced = false;
-    // The members of a durable group lose no write in a promotion either.
+    // In a durable group a direct promotion loses no write either, so it can replace the switchover.
     if (facts.limits.membersOnly ? isForbidden(text) : isUnavailable && this.#isPlanned) {
       this.#promoteInstead(nowMs, actions);
     } else if (stage.name === 'draining' || facts.limits.membersOnly) {
@@ -283,7 +278,7 @@ export class Leadership {
       return;
     }
     if (this.#succession === 'hand-over' && stage.name === 'awaiting-promotion' && facts.isMasterClosed) {
-      // The master has died just before or after the order. The group's own election keeps its writes.
+      // The master died just before or after the switchover command. The group's election preserves its writes.
       this.#promoteInstead(nowMs, actions);
       return;
     }
@@ -375,16 +370,16 @@ export class Leadership {
       return;
     }
     const { ranked, refused } = rankReplicas(facts.replicas, limits);
-    // Only a replica with a link can catch up.
+    // In a switchover, only a replica with a link to the master can catch up.
     const best =
       this.#succession === 'hand-over' && !limits.membersOnly
         ? ranked.find(({ masterLinkUp }) => masterLinkUp)
         : ranked.at(0);
-    // A replica also looks silent if this sentinel was too busy to ask it. Its reply is worth more than another election.
+    // A replica also looks silent if this sentinel was too busy to query it. Waiting for its reply is cheaper than another election.
     const awaited = refused.some(
       ({ refusal }) => refusal.kind === 'stale-info' || (refusal.kind === 'silent' && best === undefined),
     );
-    // Before a hand-over the master still serves, and the late replica may be the one that the operator wants.
+    // Before a switchover the master still serves, and the late replica may be the one that the operator wants.
     const isUrgent = best !== undefined && this.#succession !== 'hand-over';
     const patienceMs = isUrgent ? FRESH_REPORT_TIMEOUT_MS : ANY_REPORT_TIMEOUT_MS;
     if (awaited && nowMs < stage.sinceMs + patienceMs) return;

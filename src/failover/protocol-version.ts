@@ -22,7 +22,7 @@ const MAX_PROTOCOL_VERSION = PROTOCOL_VERSION + 1;
 export const UPGRADE_STEP =
   'Upgrade the whole group one release at a time, or stop all of it and then upgrade';
 
-/** The version of a message that names none. */
+/** The protocol version of a message that has no version field. */
 export function impliedVersion(couldBeVersion6: boolean): number {
   return couldBeVersion6 ? 6 : 5;
 }

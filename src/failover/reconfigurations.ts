@@ -1,4 +1,4 @@
-/** How the other replicas come to follow a promoted one: a limited number at a time, each observed until it does. */
+/** Reconfigures the other replicas to follow the promoted one: a limited number at a time, each watched until it follows. */
 import type { ReconfigurationStage } from './events.js';
 import type { LeadershipAction, LeadershipFacts, LedReplica } from './leadership-steps.js';
 
@@ -20,7 +20,7 @@ export class Reconfigurations {
     return false;
   }
 
-  /** When an order without an effect is given up; Infinity if none is pending. */
+  /** When the earliest REPLICAOF that has had no effect times out; Infinity if none is pending. */
   deadlineMs({ reconfigurationTimeoutMs }: LeadershipFacts): number {
     let earliestMs = Infinity;
     for (const { stage, sentMs } of this.#progress.values()) {
@@ -30,7 +30,7 @@ export class Reconfigurations {
   }
 
   /**
-   * Takes what the replicas report, and orders further ones to follow.
+   * Processes the replicas' reports, and sends REPLICAOF to further replicas.
    * @returns the replicas that do not follow yet, without those that are down
    */
   step(
@@ -47,7 +47,7 @@ export class Reconfigurations {
     return others.filter(({ name, suspected }) => !suspected && this.stageOf(name) !== 'done');
   }
 
-  /** Orders the replicas to follow that have no order yet, without waiting for the result. */
+  /** Sends REPLICAOF to the replicas that have not been sent one yet, without waiting for the result. */
   orderRest(promoted: string, unfinished: readonly LedReplica[], actions: LeadershipAction[]): void {
     for (const { name, connected } of unfinished) {
       if (!connected || this.#progress.has(name)) continue;
@@ -106,7 +106,10 @@ function report(replica: string, stage: ReconfigurationStage): LeadershipAction 
   return { do: 'report', occurrence: { kind: 'reconfiguration', replica, stage } };
 }
 
-/** A replica of a durable group gets its role alone at first, because the new master's first write waits for it. */
+/**
+ * The steps that are deferred for a replica of a durable group. It gets only REPLICAOF at first, because the new master's first write waits
+ * for it.
+ */
 function restOfOrder(replica: string): LeadershipAction[] {
   return [
     { do: 'save-role', replica },

@@ -1,8 +1,8 @@
 /**
- * Which replica becomes master: the eligible ones in order, and for each other one the reason against it.
+ * Ranks the replicas for promotion: the eligible ones in order, and for each other one the reason why it is ineligible.
  *
- * In a durable group the replica with the longest history comes first, because only that one has every acknowledged
- * write. The servers refuse any other one.
+ * In a durable group the replica with the longest history comes first, because only that one has every acknowledged write. The servers
+ * reject any other one.
  *
  * Pure: facts and limits in, ranking and refusals out. A failover and `SENTINEL RANKING` use the same function.
  */
@@ -11,11 +11,11 @@ import type { Term } from './durable/term.js';
 
 /** The data of a server in durable mode, as INFO describes them. */
 export interface DurableData {
-  /** It counts as a copy of what the group has acknowledged. */
+  /** The server is a member of the durable group, and has the writes that it has acknowledged. */
   readonly isMember: boolean;
-  /** It cannot write its file or its log, so it would refuse the promotion. */
+  /** The server cannot write its group file or its AOF, so it would refuse a promotion. */
   readonly hasDiskProblem?: boolean;
-  /** The term of the last master whose data it has; null if it was never a member. */
+  /** The term of the last master whose data the server has; null if it was never a member. */
   readonly historyTerm: Term | null;
   /** Its offset in that history, if it reports one. */
   readonly historyOffset?: number;
@@ -29,15 +29,15 @@ export interface ReplicaFacts {
   readonly runId: string;
   /** `replica-priority`: lower is better, 0 means never. */
   readonly priority: number;
-  /** It says itself that it has never had its master's dataset, and reports priority 0 for that reason. */
+  /** The replica reports that it has never had its master's dataset, and reports priority 0 for that reason. */
   readonly isUnsynchronised?: boolean;
-  /** Why its data rule it out; null if they do not. */
+  /** Why the replica's data make it ineligible; null if they do not. */
   readonly historyProblem?: string | null;
-  /** The operator prefers a master in its zone. */
+  /** The replica is in the zone in which the operator prefers the master to be. */
   readonly isInPreferredZone: boolean;
-  /** `durable-handicap`: lower is better. Sentinels do not know it. */
+  /** The election penalty (`durable-handicap`): lower is better. Sentinels do not know it. */
   readonly handicap?: number;
-  /** How many bytes of the replication stream it has processed. */
+  /** How many bytes of the replication stream the replica has processed. */
   readonly offset: bigint;
   readonly suspected: boolean;
   readonly connected: boolean;
@@ -45,14 +45,14 @@ export interface ReplicaFacts {
   readonly silentMs: number;
   /** Age of the INFO reply that these facts come from; null without one. */
   readonly infoAgeMs: number | null;
-  /** How long its link to the master has been down: 0 while it is up, negative if it never was up. */
+  /** How long the replica's link to the master has been down: 0 while it is up, negative if it never was up. */
   readonly masterLinkDownMs: number;
   /**
-   * The generation of its data within the group's history; later ones are greater. Offsets are comparable only within one
-   * generation. 0: the data comes from no master of this group.
+   * The generation of the replica's data within the group's history; later ones are greater. Offsets are comparable only within one
+   * generation. 0: the data come from no master of this group.
    */
   readonly dataGeneration: number;
-  /** The error text of its last refusal to be promoted, if that was a short time ago; null otherwise. */
+  /** The error with which the replica recently refused a promotion; null if it has not. */
   readonly promotionRefused: string | null;
   /** Null if the server is not in durable mode. */
   readonly durable: DurableData | null;
@@ -60,12 +60,12 @@ export interface ReplicaFacts {
 
 export interface EligibilityLimits {
   readonly maxSilentMs: number;
-  /** Older INFO is too old for a choice. */
+  /** A replica whose last INFO is older than this is ineligible. */
   readonly maxInfoAgeMs: number;
   readonly maxMasterLinkDownMs: number;
-  /** Only members of the durable group are eligible. False for plain groups, and if acknowledged writes may be lost. */
+  /** Only members of the durable group are eligible. False for non-durable groups, and if acknowledged writes may be lost. */
   readonly membersOnly: boolean;
-  /** The living master waits until the chosen replica has all data, so the present offsets do not matter. */
+  /** The live master waits until the chosen replica has all data (a switchover), so the current offsets do not matter. */
   readonly isDataAwaited?: boolean;
 }
 
@@ -77,15 +77,15 @@ export type ReplicaRefusal =
   | { readonly kind: 'priority-zero' }
   | { readonly kind: 'stale-info'; readonly ageMs: number | null; readonly limitMs: number }
   | { readonly kind: 'master-link-down'; readonly forMs: number; readonly limitMs: number }
-  /** It has not synchronised since its process started. */
+  /** The replica has not synchronised since its process started. */
   | { readonly kind: 'never-synchronised' }
-  /** It is far behind, or is not the group's. */
+  /** The replica is far behind, or its data are not the group's. */
   | { readonly kind: 'history'; readonly reason: string }
-  /** It has no data of the master, and another replica has. */
+  /** The replica has none of the master's data, while another replica has. */
   | { readonly kind: 'without-data' }
-  /** It may lack acknowledged writes. `isDurable` is false for a server that is not in durable mode. */
+  /** The replica may lack acknowledged writes. `isDurable` is false for a server that is not in durable mode. */
   | { readonly kind: 'no-member'; readonly isDurable: boolean }
-  /** The members that answer may lack an acknowledged write together. */
+  /** Too few members respond to be sure that one of them has every acknowledged write. */
   | { readonly kind: 'too-few-members'; readonly answers: number; readonly needed: number }
   | { readonly kind: 'disk-problem' }
   | { readonly kind: 'promotion-refused'; readonly text: string };
@@ -223,7 +223,7 @@ function compareIdentities(a: ReplicaFacts, b: ReplicaFacts): number {
   return compareText(a.runId, b.runId) || compareText(a.name, b.name);
 }
 
-/** A refusal in words, for logs, events and replies. */
+/** Formats the reason why a replica is ineligible, for logs, events and replies. */
 export function describeRefusal(refusal: ReplicaRefusal): string {
   switch (refusal.kind) {
     case 'down':

@@ -1,7 +1,7 @@
 /** The file in which a server with `watchdog-period` names the command that it is stuck in, or has crashed in. Pure. */
 
 export const STALL_FILE = 'stalled-command';
-/** This file keeps changing while the server runs one command, or replays writes, without a break. */
+/** The heartbeat file, which keeps changing while the server runs one command, or replays writes, without interruption. */
 export const PULSE_FILE = 'replay-pulse';
 
 export interface StalledCommand {
@@ -9,7 +9,7 @@ export interface StalledCommand {
   readonly command: string;
   /** The server's id of the connection. */
   readonly clientId: number;
-  /** The address of the client. A blank and the address of its proxy may follow. */
+  /** The address of the client, optionally followed by a space and the address of its proxy. */
   readonly client: string;
   /** Identifies the call and its user (engine/server/dispatch/command-digest.ts). */
   readonly digest?: number;
@@ -30,7 +30,7 @@ export function parseStall(text: string): StalledCommand | null {
 export interface WorkPulse {
   /** Distinguishes consecutive commands. */
   readonly work: number;
-  /** Without the time for which the process was frozen. */
+  /** How long the work has run, excluding any time for which the process was frozen. */
   readonly elapsedMs: number;
 }
 

@@ -1,8 +1,8 @@
 /**
- * The delays of Redis. The replica waits 500 ms plus 0 to 499 ms at random, plus 1 s for each replica with more data.
- * This gives the failure report time to spread and the best replica the first attempt; voters do not check the delay.
- * An attempt without a majority ends after the vote timeout. The next one begins after a second timeout, so that it
- * does not disturb the other replicas' attempts.
+ * A cluster replica's election with the delays of Redis. The replica waits 500 ms plus 0 to 499 ms at random, plus 1 s for each replica
+ * with more data. This gives the failure report time to spread and the best replica the first attempt; voters do not check the delay. An
+ * attempt without a majority ends after the vote timeout. The next one starts after a second timeout, so that it does not disturb the other
+ * replicas' attempts.
  */
 import { Ballot, type Candidacy, type CandidateFacts, type CandidateStep } from './candidacy.js';
 import type { Epoch } from './epoch.js';
@@ -24,7 +24,7 @@ export class StandardCandidacy implements Candidacy {
   readonly #ballot = new Ballot();
   readonly #draw: (bound: number) => number;
 
-  /** @param draw returns a uniformly distributed integer in [0, bound) */
+  /** @param randomInteger returns a uniformly distributed integer in [0, bound) */
   constructor(draw: (bound: number) => number) {
     this.#draw = draw;
   }

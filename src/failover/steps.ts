@@ -1,6 +1,6 @@
 /**
- * The steps of a failover, as one table. Histories, the terminal, the page and comparisons all read it, so a new step is
- * added here. Every kind of {@link FailoverEvent} must have a row. Pure.
+ * The steps of a failover, as one table. Histories, the terminal, the dashboard and comparisons all read it, so a new step is added here.
+ * Every kind of {@link FailoverEvent} must have a row. Pure.
  */
 import type { AbortReason, FailoverEvent, HoldReason } from './events.js';
 import { addressOf } from './identity.js';
@@ -17,7 +17,7 @@ export type StepKind =
   | 'client'
   | 'other';
 
-/** Sentinel and Cluster have their own words for these reasons. */
+/** Formats hold and abort reasons, which Sentinel and Cluster phrase differently. */
 export interface Wording {
   hold(reason: HoldReason): string;
   abort(reason: AbortReason): string;
@@ -28,13 +28,13 @@ type EventOf<Kind> = Extract<FailoverEvent, { kind: Kind }>;
 export interface StepRule<Kind extends StepKind = StepKind> {
   /**
    * The names under which an observer learns of the step: a channel of Sentinel (with + or -), a line in the log of a node
-   * (operations/monitoring/live/cluster-log.ts), or a fault. Each has its words, or null if only verbose output shows it. `{member}`
-   * is the member that the step is about, and `{detail}` is the reason or another detail.
+   * (operations/monitoring/live/cluster-log.ts), or a fault. Each maps to its message template, or to null if only verbose output shows it.
+   * `{member}` is the member that the step is about, and `{detail}` is the reason or another detail.
    */
   readonly signs: Readonly<Record<string, string | null>>;
-  /** The words for a member's own history. Steps without them are in no history. */
+  /** Formats the step for a member's local failover history. Steps without this function appear in no history. */
   readonly told?: (event: EventOf<Kind>, wording: Wording) => string | null;
-  /** The words have a subject. Otherwise their subject is the member that reports the step. */
+  /** The message is a complete sentence. Otherwise the member that reports the step is its grammatical subject. */
   readonly hasSubject?: true;
   /** The step can be the first of a failover. */
   readonly opens?: true;
@@ -45,7 +45,7 @@ export interface StepRule<Kind extends StepKind = StepKind> {
 
 const verbose = (...signs: string[]) => ({ signs: Object.fromEntries(signs.map((sign) => [sign, null])) });
 
-/** In the usual order. */
+/** The steps, in the order in which they usually happen. */
 export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   fault: {
     signs: {
@@ -193,7 +193,7 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   other: verbose('+fix-slave-config', '+reboot', 'vote-denied', 'state-fail', 'state-ok'),
 };
 
-/** A member's own words for one of its events; null if its history leaves the event out. */
+/** Describes an event for a member's local failover history; null if the history leaves the event out. */
 export function toldOf<Kind extends StepKind>(
   kind: Kind,
   event: EventOf<Kind>,
@@ -202,7 +202,7 @@ export function toldOf<Kind extends StepKind>(
   return STEPS[kind].told?.(event, wording) ?? null;
 }
 
-/** A member of a later release may tell of a step that this one does not know. */
+/** Maps unknown step names to `other`, because a member of a later release may report steps that this one does not know. */
 export function kindOf(name: string): StepKind {
   return Object.hasOwn(STEPS, name) ? (name as StepKind) : 'other';
 }

@@ -1,10 +1,10 @@
 /**
  * Suspicion of one peer: how long a reply from it has been missing.
  *
- * The silence begins with the first unanswered probe or with the loss of the connection, whichever is earlier. Only a
- * reply ends it; further probes and failed reconnections do not change its start. A peer is suspected when the silence
- * has lasted for the whole tolerance. A peer that was blocked for a shorter time has answered the first probe by then.
- * (`act_ping_time` in Redis Sentinel, `ping_sent` in Redis Cluster.)
+ * The silence begins with the first unanswered probe or with the loss of the connection, whichever is earlier. Only a reply ends it;
+ * further probes and failed reconnections do not change its start. A peer is suspected when the silence has lasted for the full timeout. A
+ * peer that was blocked for a shorter time has replied to the first probe by then. (`act_ping_time` in Redis Sentinel, `ping_sent` in Redis
+ * Cluster.)
  *
  * This class has no timer: {@link Suspicion.deadlineMs} tells the caller when to check again.
  */
@@ -13,7 +13,7 @@ export class Suspicion {
   #lastSignMs: number;
   #lastDataMs = -Infinity;
 
-  /** The silence of a new peer begins at once, until its first reply. */
+  /** A new peer is considered silent from the start, until its first reply. */
   constructor(nowMs: number) {
     this.#silentSinceMs = nowMs;
     this.#lastSignMs = nowMs;
@@ -30,8 +30,8 @@ export class Suspicion {
   }
 
   /**
-   * Data arrived that answers no probe (`data_received` in Redis Cluster). The silence goes on, but the peer is not
-   * suspected while such data keeps coming.
+   * Data arrived that is not the reply to a probe (`data_received` in Redis Cluster). The silence goes on, but the peer is not suspected
+   * while such data keeps coming.
    */
   heard(nowMs: number): void {
     this.#lastDataMs = nowMs;
@@ -43,7 +43,7 @@ export class Suspicion {
     this.#lastSignMs = nowMs;
   }
 
-  /** Begins again as with a new peer. */
+  /** Resets the state as for a new peer. */
   restart(nowMs: number): void {
     this.#silentSinceMs = nowMs;
     this.#lastSignMs = nowMs;

@@ -21,7 +21,10 @@ export function catchUpMs({ failoverTimeoutMs, downAfterMs }: LeadershipFacts, i
     : failoverTimeoutMs;
 }
 
-/** The same for a fenced master, which refuses writes. One that has not confirmed the fence gets the time to count as silent. */
+/**
+ * How long a fenced master rejects writes while the replica catches up. A master that has not confirmed the fence gets extra time, so that
+ * it can be recognised as silent.
+ */
 export function drainTimeoutMs(facts: LeadershipFacts, isPlanned: boolean, isConfirmed: boolean): number {
   return Math.min(catchUpMs(facts, isPlanned), MAX_CATCH_UP_MS) + (isConfirmed ? 0 : silenceLimitMs(facts));
 }

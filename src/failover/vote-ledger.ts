@@ -30,9 +30,9 @@ const NO_VOTE: Vote = { epoch: NO_EPOCH, candidate: null };
 export class VoteLedger {
   #currentEpoch: Epoch = NO_EPOCH;
   readonly #votes = new Map<string, Vote>();
-  /** Own votes that no reply has named. */
+  /** This node's votes for itself that no reply has disclosed yet. */
   readonly #untold = new WeakSet<Vote>();
-  /** Votes that were taken back, and can be given to another candidate of their epoch. */
+  /** Votes that were retracted, and can be given to another candidate of their epoch. */
   readonly #retracted = new WeakSet<Vote>();
 
   get currentEpoch(): Epoch {
@@ -43,7 +43,7 @@ export class VoteLedger {
     return this.#votes.get(subject) ?? NO_VOTE;
   }
 
-  /** Takes an epoch from another node. True if it is greater than the current one. */
+  /** Adopts an epoch seen at another node. True if it is greater than the current one. */
   observe(epoch: Epoch): boolean {
     if (epoch <= this.#currentEpoch) return false;
     this.#currentEpoch = epoch;
@@ -74,7 +74,7 @@ export class VoteLedger {
     return { raised, granted: true, vote };
   }
 
-  /** A request that gets no vote, whatever its epoch is. */
+  /** Rejects a vote request, whatever its epoch is. */
   refuse(subject: string, epoch: Epoch): VoteAnswer {
     const vote = this.voteOn(subject);
     this.#untold.delete(vote);
@@ -104,7 +104,7 @@ export class VoteLedger {
     this.#untold.add(vote);
   }
 
-  /** Takes back an own vote that this node has not counted and never will. It has no effect if a reply has named the vote. */
+  /** Retracts a vote for this node that it has not counted and never will. Has no effect if a reply has disclosed the vote. */
   retract(subject: string, epoch: Epoch): void {
     const own = this.voteOn(subject);
     if (own.epoch !== epoch || !this.#untold.has(own)) return;
@@ -113,7 +113,7 @@ export class VoteLedger {
     this.#retracted.add(vote);
   }
 
-  /** The vote could not be written to disk: its epoch stays used, but the candidate is never named. */
+  /** Withholds a vote that could not be written to disk: its epoch stays used, but the candidate is never disclosed. */
   withhold(subject: string, epoch: Epoch): void {
     if (this.voteOn(subject).epoch === epoch) this.#votes.set(subject, { epoch, candidate: null });
   }

@@ -24,7 +24,7 @@ import type { Order, AdminCallback, AdminRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
 import type { Supervisor } from './supervision/supervisor.js';
 
-/** A member's state when an admin command arrives. */
+/** The member's state and components at the time when an admin command arrives. */
 export interface AdminContext {
   readonly report: Report;
   readonly isRunning: boolean;
@@ -41,7 +41,7 @@ export interface AdminContext {
   readonly onChange: () => void;
 }
 
-/** These give data up, so they are judged by reports from after the request. */
+/** These admin commands discard data, so the member decides on them only with reports that are newer than the request. */
 export const LOSSY_COMMANDS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
 
 const NOT_SHARDED = 'this group was set up without --shards';

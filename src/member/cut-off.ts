@@ -1,4 +1,6 @@
-/** `--refuse-when-cut-off`: a member that cannot serve its clients sends them away, so that they try another address. */
+/**
+ * `--refuse-when-cut-off`: a member that is partitioned from its group disconnects and refuses clients, so that they try another address.
+ */
 import type { Logger } from '../base/log/logger.js';
 import type { Proxy } from '../proxy/proxy.js';
 import { majorityOf } from '../failover/vote-count.js';
@@ -13,7 +15,7 @@ import { ELECTION_MS, HEARTBEAT_MS } from './times.js';
 export class CutOff {
   private readonly conditions: ConditionTimer<'minority' | 'apart'>;
 
-  /** @param onFailure called if the port cannot be opened again */
+  /** @param onFailure called if the client port cannot be reopened */
   constructor(
     private readonly deadlines: Deadlines,
     private readonly peers: Pick<Peers, 'answeredAtMs'>,
@@ -24,14 +26,14 @@ export class CutOff {
     this.conditions = new ConditionTimer(deadlines);
   }
 
-  /** A failover among members that hear each other ends no connection. */
+  /** Refuses or admits clients. A failover among members that can reach each other closes no connection. */
   reconcile(groupView: GroupView, works: boolean, proxy: Proxy): void {
     const isInMinority = this.conditions.hasHeld(
       'minority',
       !works && !this.hearsMajority(groupView),
       ELECTION_MS,
     );
-    // The others may need the whole timeout to notice that they have lost the master too.
+    // The other members may need the full `--down-after` to notice that they have lost the master too.
     const isApart = this.conditions.hasHeld(
       'apart',
       !works && groupView.own.servers.some((server) => groupView.isApartFromMaster(server)),
@@ -50,7 +52,10 @@ export class CutOff {
     }
   }
 
-  /** A heartbeat is overdue long before its member counts as absent. One of two members has no better one to send clients to. */
+  /**
+   * Whether a majority has responded within the last heartbeat interval, which shows a partition long before a member is declared absent.
+   * Always true in a group of two, because its clients have no better member to go to.
+   */
   private hearsMajority({ list: { names }, own }: GroupView): boolean {
     const sinceMs = this.deadlines.monotonicMs() - HEARTBEAT_MS;
     const heard = names.filter(

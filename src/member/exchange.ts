@@ -1,4 +1,4 @@
-/** A member's side of protocol.ts: the content of its requests and answers, and the use of the answers that it gets. */
+/** A member's side of the peer protocol (protocol.ts): builds its requests and responses, and handles the responses of other members. */
 import { ClientConnection } from '../client/connection.js';
 import { ReplyError } from '../client/reply.js';
 import { isError } from '../base/platform/is-error.js';
@@ -67,7 +67,10 @@ export class Exchange {
   readonly fileUsers: FileUsers;
   private readonly waits: ProxyLatencies;
   private readonly publisher: Publisher;
-  /** A merge moves a cursor, which can show that two ledgers have diverged. */
+  /**
+   * Counts the merges of other members' ledgers. Each one is pushed to subscribers, because it moves a cursor, which can reveal that two
+   * ledgers have diverged.
+   */
   private ledgerMerges = 0;
 
   constructor(
@@ -81,7 +84,10 @@ export class Exchange {
     this.waits = new ProxyLatencies(context.machine.platform.clock, context.runId);
   }
 
-  /** Pushes what has changed, and returns whether the report has. @param groupView null before the member has a group */
+  /**
+   * Pushes changes to the subscribers, and returns whether the report has changed.
+   * @param groupView null before the member has a group
+   */
   publish(groupView: GroupView | null): boolean {
     const { passwords, administrator, peers } = this.context;
     const report = this.owner.report();
@@ -100,21 +106,24 @@ export class Exchange {
     return isRevised;
   }
 
-  /** A member that starts waits until it is reached, so that is urgent for it alone. */
+  /**
+   * The version stamp of this member's report or routing, for one receiver. It includes the receiver's run id as this member sees it,
+   * because a starting member waits until a peer has reached it, and only that member needs the update immediately.
+   */
   private stampFor(name: MemberName | undefined, topic: 'report' | 'routing' = 'report'): string {
     const { runId, peers } = this.context;
     return `${runId} ${this.publisher.revisions[topic]} ${name === undefined ? '' : peers.runOf(name)}`;
   }
 
   /**
-   * @param receiver undefined unless the request is one of the regular ones
-   * @param wantsLedger the answer will come to {@link take}
+   * @param receiver undefined unless this is a regular request on a peer stream
+   * @param wantsLedger the response will be passed to {@link handleResponse}
    */
   request(receiver?: MemberName, wantsLedger = false): PeerRequest {
     const { machine, settings, folder, users, passwords, administrator } = this.context;
     const { group, names } = folder.state;
     const { keyring } = folder;
-    // The slow log has keys and values, and a witness keeps no data.
+    // A witness does not fetch the slow log, because the log contains keys and values, and a witness stores no data.
     const wantsSlowLog =
       wantsLedger && receiver !== undefined && !settings.list.witnesses.includes(settings.self);
     return {
@@ -148,7 +157,7 @@ export class Exchange {
     if (answer.ledger !== undefined) this.ledgerMerges++;
     const report = this.context.administrator.ledgerExchange.take(answer);
     const keyring = answer.keyring ?? (secret === null ? null : firstKeyring(machine.platform.hash, secret));
-    // Another secret of the same origin is an earlier or later one, and no sign of a separation.
+    // A different secret with the same origin comes from a rotation, so it must not be mistaken for the secret of a separated group.
     return { ...answer, report, secret: keyring?.origin === folder.keyring.origin ? null : secret };
   }
 
@@ -174,7 +183,7 @@ export class Exchange {
     if ('refusal' in entry) return reply(new ReplyError(entry.refusal));
     const { sender, order } = request;
     if (sender !== null) this.context.peers.onVisit(sender);
-    // The address of a new member is needed before the others list it.
+    // This member must resolve the address of a new member before the other members list it.
     if (sender !== null && this.context.peers.runOf(sender.name) === '') this.context.schedule.onEvent();
     this.noteSender(request, entry);
     if (order === null)
@@ -228,14 +237,14 @@ export class Exchange {
       hasSecret: groupToken !== null && users.accepts('peer', groupToken),
       isGroupUser: request.user && this.acceptsUser(request.user),
       hasKeyring: request.keyring?.stamp === stampOf(machine.platform.hash, keyring),
-      // A listed member with the present keyring needs no password, whose check takes several digests.
+      // Evaluated lazily, because the check computes several digests, and a listed member with the current keyring needs no password.
       get hasPassword() {
         return passwords.accepts(request, keyring.needsPasswordProof === true);
       },
     });
   }
 
-  /** All of this expires unless a request or a heartbeat repeats it. */
+  /** Records the state that a request carries about its sender. That state expires unless a request or a heartbeat renews it. */
   private noteSender(
     { sender, waits, wantsTurn, wantsSecret, groupToken, expectedDataset }: PeerRequest,
     { isFellow }: Grant,

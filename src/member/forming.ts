@@ -1,4 +1,4 @@
-/** The work of a member that has no group yet. It takes the steps that decisions/formation.ts chooses. */
+/** Founds or joins a group while this member has none, by applying the decisions of decisions/formation.ts. */
 import type { Logger } from '../base/log/logger.js';
 import type { Timer } from '../base/platform/platform.js';
 import { foundingObstacles, signsAtFounding } from './decisions/empty-start.js';
@@ -37,9 +37,9 @@ interface FormingOwner {
 }
 
 export class Forming {
-  /** The members with which this one agrees to found a group. */
+  /** The digest of the members' run ids with which this member agrees to found a group. */
   roster: string | null = null;
-  /** Set by the part that reads the backup location. */
+  /** Evidence of existing data in the backup location. Set by the component that reads that location. */
   backupSign: Sign | null = null;
   /** An operator has sent `start-empty` before the formation. */
   ignoresFiles = false;
@@ -51,12 +51,12 @@ export class Forming {
     private readonly owner: FormingOwner,
   ) {}
 
-  /** The last step is being saved, or was a conflict. */
+  /** Whether the last formation step is still being saved, or has found a conflict. */
   get isBusy(): boolean {
     return this.context.folder.pending !== null || this.ending !== null;
   }
 
-  /** Whether signs of other data still matter. */
+  /** Whether evidence of existing data still matters: the member has no group, or its group is withheld from clients. */
   get isUndecided(): boolean {
     const { folder } = this.context;
     return folder.state.group === null || folder.isWithheld;
@@ -69,7 +69,10 @@ export class Forming {
     );
   }
 
-  /** Comes before the report of each step. @throws the system's error */
+  /**
+   * Searches for data files that the server would not load. Called before the report of each formation step is built.
+   * @throws the system's error
+   */
   searchFiles(): void {
     const { folder, settings } = this.context;
     const [first, ...others] = folder.unknownDataFiles;
@@ -78,13 +81,14 @@ export class Forming {
     this.fileSign = first === undefined ? null : { kind: 'file', text };
   }
 
-  /** Takes the next step, and returns its notes. Null: damaged files keep this member from it. */
+  /** Performs the next formation step, and returns the conditions to report. Returns null if corrupt files prevent the step. */
   reconcile(report: Report): readonly Note[] | null {
     const { machine, peers, repair } = this.context;
     const formation = decideFormation(report, peers.contacts, (text) =>
       machine.platform.hash.sha256Hex(text),
     );
-    // A member with a damaged state has had a group, so it helps to found none. To allow that, an operator removes the file.
+    // A member with a corrupt state file has belonged to a group, so it must not help to found a new one unless an operator removes that
+    // file.
     if (repair.isDamaged) {
       const hasNobodyGroup = formation.kind !== 'wait' && formation.kind !== 'join';
       if (hasNobodyGroup && this.context.folder.beginAnew()) return null;
@@ -101,7 +105,7 @@ export class Forming {
     this.ending?.cancel();
   }
 
-  /** @param reports those of all members, this one's first */
+  /** @param reports the reports of all members, the local one first */
   private objectionsTo(reports: readonly Report[]): readonly Note[] | null {
     const [{ list, name }] = reports;
     const claims = reports.some(hasData) ? null : this.context.visitors.objections(list, name);
@@ -146,7 +150,7 @@ export class Forming {
         return [];
       }
       case 'conflict':
-        // The member answers a little longer, so that the others see the conflict too.
+        // The member keeps responding for a moment before it exits, so that the other members see the conflict too.
         this.ending ??= machine.platform.timers.after(PEER_TIMEOUT_MS, () =>
           this.owner.onConflict(new ServeError('FOREIGN_DATA', formation.reason)),
         );
@@ -157,7 +161,7 @@ export class Forming {
   }
 }
 
-/** @throws ServeError if the folder does not fit the settings */
+/** @throws ServeError if the data directory does not match the settings */
 export function checkFolder(folder: Folder, { list, directory }: MemberSettings): void {
   const { group } = folder.state;
   const refuse = (problem: string): never => {

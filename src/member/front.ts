@@ -1,8 +1,9 @@
 /**
- * `--proxy-only`: a proxy for a group whose member it is not. Its ports are open from the start, and commands wait until a member
- * has given it its login. It subscribes to the routing of two members, and of all while these do not suffice. It keeps only the members' addresses and the id of its dataset on disk.
+ * `--proxy-only`: a sidecar proxy for a group of which it is not a member. Its ports are open from the start, and commands wait until a
+ * member has given it credentials. It subscribes to the routing of two members, or of all members while two are not enough. It stores only
+ * the members' addresses and the id of the dataset that it serves.
  *
- * It serves another dataset than that only after an operator's consent, because the members may have started without their volumes.
+ * The sidecar switches to another dataset only with an operator's consent, because the members may have started without their volumes.
  */
 import type { Credentials } from '../client/credentials.js';
 import type { Timer } from '../base/platform/platform.js';
@@ -34,9 +35,9 @@ import { Peers } from './peers/peers.js';
 import type { PeerRequest } from './peers/protocol.js';
 import { FAILOVER_MARGIN_MS, HEARTBEAT_MS, ISOLATED_PROXY_MS, RESUBSCRIBE_DELAY_MS } from './times.js';
 
-/** No connection uses it, because the proxy asks no server before it has a keyring. */
+/** A placeholder that no connection uses, because the proxy contacts no server before it has a keyring. */
 const NO_KEYRING = { secret: '', other: null };
-/** One of them survives the failure that causes a failover. */
+/** A sidecar subscribes to two members, so that one of them survives the failure that causes a failover. */
 const SUBSCRIBED_MEMBERS = 2;
 const NO_MASTER = 'The members have not named a master yet.';
 const REFUSED_NOTE: Note = {
@@ -51,21 +52,21 @@ const REFUSED_USER_NOTE: Note = {
   detail: 'Its user is deleted or disabled, or has another password.',
 };
 
-/** @param refusal why a member has turned this proxy away, if none has accepted it */
+/** @param refusal why a member has refused this proxy, if no member has accepted it */
 type FirstAnswersCallback = (refusal: string | null) => void;
 
 export class Front {
   /** A proxy stays ready through a failover, because a load balancer would otherwise remove all proxies together. */
   isReady = false;
   isListening = false;
-  /** It is replaced when all members have been set up anew. */
+  /** Replaced when all members have been set up again as a new group. */
   proxy: Proxy;
   private users: Users;
   private keyring: Keyring | null = null;
-  /** Null until it has served one. */
+  /** The id of the dataset that this sidecar serves; null until it has served one. */
   private datasetId: string | null;
   private readonly datasetFile: ServedDatasetFile;
-  /** Members answer with a dataset that this proxy does not serve. */
+  /** Set while the members offer a dataset that this sidecar refuses to serve. */
   private refusal: Note | null = null;
   private readonly passwords: Passwords;
   private readonly notes: Notes;
@@ -74,10 +75,10 @@ export class Front {
   private readonly schedule: Schedule;
   private readonly conditions: ConditionTimer<'too few' | 'no master'>;
   private readonly subscribers = new Set<() => void>();
-  /** The whole reports of all members, only while the dashboard needs them. */
+  /** Streams of all members' full reports, open only while the dashboard needs them. */
   private readonly reportStreams: Peers;
   private wantsReports = false;
-  /** The configured members, and those that they have listed last. */
+  /** The configured members, plus the members in their latest member lists. */
   private members: readonly MemberName[];
   private announcement: Routing['announcement'] = null;
   private slowServers: Routing['slowServers'] = [];
@@ -89,7 +90,7 @@ export class Front {
   private hasFailedToSave = false;
   private isStopping = false;
 
-  /** @param self gives the port for clients */
+  /** @param self determines the client port */
   constructor(
     private readonly machine: ProxyMachine,
     private readonly settings: FrontSettings,
@@ -161,7 +162,7 @@ export class Front {
     return this.passwords.ownHashes;
   }
 
-  /** @param onFirstAnswers called when the ports are open, and the proxy has its login or has tried each member */
+  /** @param onFirstResponses called when the ports are open, and the proxy has its credentials or has tried each member */
   start(onFirstAnswers: FirstAnswersCallback | null = null): void {
     this.onFirstAnswers = onFirstAnswers;
     this.peers.watch(this.settings.list.names);
@@ -189,14 +190,20 @@ export class Front {
     };
   }
 
-  /** A renewed login has all rights of the default user, so only the members' secret gives it. */
+  /**
+   * The proxy's credentials. A sidecar that logs in as an ACL user does not renew its clients' logins, because a renewed login has all
+   * permissions of the default user.
+   */
   private get logins(): ProxyLogins {
     const { users } = this;
     if (this.userLogin === undefined) return users;
     return { loginOf: () => this.userLogin!, renewedLogin: (login) => login };
   }
 
-  /** Another group may have the same ACL user, whereas a login that derives from the secret works in one only. */
+  /**
+   * With an ACL user the proxy also verifies the dataset id, because another group may have the same user. Credentials that derive from the
+   * group's secret work in that group only.
+   */
   private createProxy(given: FrontSettings['proxy']): Proxy {
     const { machine, settings, self, logins } = this;
     const datasetId = (): string | null => this.keyring && datasetIdOf(machine.platform.hash, this.keyring);
@@ -268,7 +275,11 @@ export class Front {
     for (const subscriber of this.subscribers) subscriber();
   }
 
-  /** A withheld group has served nothing, and the one that it stands in for may return. @param reports those of the present group */
+  /**
+   * Stores the id of the dataset that the sidecar serves. A withheld group is skipped, because it has served nothing, and the group that it
+   * may have replaced can return.
+   * @param reports the reports of the current group's members
+   */
   private rememberDataset(reports: readonly Report[]): void {
     const { keyring, datasetId: former, machine } = this;
     const report = reports.find(({ group, identity }) => !isWithheld(group, identity));
@@ -281,7 +292,7 @@ export class Front {
     this.datasetFile.write(id);
   }
 
-  /** The members tell whether the group is sharded, and where its servers are. */
+  /** Learns from the members' reports whether the group is sharded, and where its servers are. */
   private followLayouts(reports: readonly Report[]): void {
     const versionOf = ({ group }: Report): number => group?.layout?.version ?? 0;
     const newest = reports.toSorted((a, b) => versionOf(b) - versionOf(a)).at(0);
@@ -295,7 +306,7 @@ export class Front {
     this.slowServers = routings.flatMap(({ slowServers }) => slowServers);
     tellSlowServers(proxy, this.slowServers);
     const announcements = routings.flatMap(({ announcement }) => announcement ?? []);
-    // Epochs begin again when a group is restored from old files.
+    // The previous announcement competes only while the proxy has a master, because epochs restart when a group is restored from old files.
     const [first, ...others] = former !== null && proxy.isReady ? [former, ...announcements] : announcements;
     const newest = first === undefined ? null : newestOf(first, others);
     if (newest !== null && (newest.master !== former?.master || newest.epoch !== former.epoch)) {
@@ -349,7 +360,7 @@ export class Front {
     this.onFirstAnswers = null;
   }
 
-  /** The reason why this proxy's own settings do not fit a member. */
+  /** Why this sidecar's settings do not match a member; null if they do. */
   private mismatchWith(contact: Contact): string | null {
     if (contact.kind === 'wrong-password') return contact.reason;
     if (contact.kind !== 'answered') return null;
@@ -375,7 +386,7 @@ export class Front {
     return contact.keyring ?? firstKeyring(this.machine.platform.hash, contact.secret);
   }
 
-  /** Those of the members whose dataset this proxy may serve. */
+  /** The keyrings of the members whose dataset this sidecar may serve. */
   private acceptedKeyrings(contacts: Contacts): Keyring[] {
     const offers = [...contacts.values()].flatMap((contact) => {
       const keyring = this.keyringIn(contact);
@@ -397,10 +408,10 @@ export class Front {
     return accepted.map(({ keyring }) => keyring);
   }
 
-  /** Returns true when the proxy has got the login of a new group. */
+  /** Adopts the latest keyring. Returns true if it belongs to a new group. */
   private followKeyrings(keyrings: readonly Keyring[]): boolean {
     this.keyring &&= keyrings.reduce((a, b) => (isLater(b, a) ? b : a), this.keyring);
-    // All members may have been set up anew. Then their secret has another origin.
+    // If all members have been set up again as a new group, their secret has another origin.
     const [keyring] = keyrings;
     const isNew =
       keyring !== undefined &&
@@ -413,7 +424,10 @@ export class Front {
     return true;
   }
 
-  /** The sessions and logins of the clients mean nothing to another group. The ports stay, also if the system has chosen them. */
+  /**
+   * Starts a new proxy, because the clients' sessions and logins are not valid in another group. It keeps the same ports, even if the
+   * operating system chose them.
+   */
   private replaceProxy(): void {
     const { settings, proxy: former } = this;
     const proxy = { ...settings.proxy, port: former.address?.port, replicaPort: former.replicaAddress?.port };

@@ -1,4 +1,7 @@
-/** Logs what happens to the group: members that go and return, and the time for which clients have waited. It warns only where somebody should act. */
+/**
+ * Logs events of the group: members that disappear and return, and how long clients have waited for a master. It warns only when an
+ * operator should act.
+ */
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
 import type { GroupView } from './decisions/group-view.js';
@@ -6,7 +9,7 @@ import type { MemberName } from './model/member-list.js';
 import { LOG_DELAY_MS, WARNING_DELAY_MS } from './times.js';
 
 interface Fellow {
-  /** Its state at its last answer. */
+  /** The peer's state in its last response. */
   last: 'unheard' | 'running' | 'stopping';
   silentSinceMs: number | null;
   logged: 'nothing' | 'notice' | 'warning';
@@ -21,7 +24,7 @@ export class GroupLog {
     private readonly log: Logger,
   ) {}
 
-  /** @param pausedMs the whole time that the clients of this member's proxy have waited for masters */
+  /** @param pausedMs the total time that the clients of this member's proxy have waited for masters */
   reconcile(groupView: GroupView, pausedMs: number): void {
     const { own, list } = groupView;
     for (const name of list.names) if (name !== own.name) this.followMember(name, groupView);
@@ -43,7 +46,7 @@ export class GroupLog {
     }
     const nowMs = this.clock.monotonicMs();
     const silentMs = nowMs - (fellow.silentSinceMs ??= nowMs);
-    // A note tells of an old release.
+    // A member with an unsupported release is reported as a condition instead.
     if (silentMs < LOG_DELAY_MS || fellow.logged === 'warning' || contact.kind === 'old-release') return;
     const isExpected = fellow.last !== 'running' && contact.kind === 'absent';
     if (!isExpected || silentMs >= WARNING_DELAY_MS) {

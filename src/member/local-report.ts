@@ -1,4 +1,4 @@
-/** Assembles a member's report from its parts. */
+/** Builds the local member's report from the state of its components. */
 import type { Logger } from '../base/log/logger.js';
 import { PROTOCOL_VERSION } from '../failover/protocol-version.js';
 import type { Administrator } from './access/administrator.js';
@@ -35,7 +35,7 @@ export interface MemberParts {
   readonly notes: Notes;
   readonly exchange: Exchange;
   readonly servers: Servers;
-  /** That of the member's own directory. */
+  /** The repair of the member's data directory, as opposed to that of a shard's directory. */
   readonly repair: Repair;
 }
 
@@ -93,7 +93,10 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
   };
 }
 
-/** A member's trouble is also that of each server. Its only server also shares its readiness and its notes. */
+/**
+ * Copies the member's status into a server's report. A blocker (`trouble`) of the member applies to each of its servers. Without `--shards`
+ * the only server also shares the member's readiness and conditions.
+ */
 function withMemberStatus(
   server: ServerReport,
   { isReady, trouble }: MemberStatus,

@@ -1,8 +1,23 @@
 /**
- * A member of `vedette serve`. It finds the other members, forms or joins their group, and then runs its servers (supervision/).
+ * A member of `vedette serve`: the process that finds its peers, forms or joins their group, and supervises the servers and the proxy on
+ * its machine.
  *
- * All work happens in {@link Member.reconcile}, from the present reports. Nothing is remembered but the folder's state and how long
- * conditions have lasted, so a member can be killed at any moment.
+ * The servers elect their master and replicate by themselves. The member handles everything around that: formation, admission,
+ * configuration, repair, users and settings, and the master's address for clients. Any member can be killed, partitioned or restarted
+ * between two steps of that work, and no coordinator could resume it.
+ *
+ * So a member runs no multi-step procedures. {@link Member.reconcile} derives every action from the members' latest reports, and is safe to
+ * repeat. Besides those reports it relies only on the state in the data directory and on how long conditions have lasted, so a member can
+ * be killed at any moment.
+ *
+ * A reconciliation runs after each event, at deadlines, and periodically (model/schedule.ts). Its steps depend on their order:
+ *
+ * 1. Build the group view, pass the current master on to the proxy and the Sentinel port, and advance changes of users and settings. This
+ *    continues during a shutdown, because clients wait for it.
+ * 2. Check for slow and stuck servers.
+ * 3. Without a group, found or join one (forming.ts). With a group, start the components once the member is admitted (admission/),
+ *    reconcile them (supervision/), and stop them if the member loses its admission or leaves.
+ * 4. Publish the resulting report to the peers, which makes them reconcile in turn.
  */
 import { join } from 'node:path';
 import { formatAddress } from '../client/address.js';
@@ -56,9 +71,9 @@ import { SingleServer } from './supervision/single-server.js';
 import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './times.js';
 
 export class Member {
-  /** Set while the member waits for its turn to stop, for the report. */
+  /** Set while the member waits for its turn to shut down. Published in the report. */
   isLeaving = false;
-  /** Set by the part that runs the backup, for the report. */
+  /** Set by the backup component. Published in the report. */
   backup: Report['backup'];
   readonly schedule: Schedule;
   private readonly log: Logger;
@@ -90,13 +105,13 @@ export class Member {
   private groupView: GroupView | null = null;
   private readonly subscribers = new Set<() => void>();
   private phase: Report['phase'] = 'running';
-  /** Set if the last reconciliation has failed at a file. */
+  /** Set if the last reconciliation failed because of a file system error. */
   private folderTrouble: Trouble | null = null;
-  /** At the last reconciliation the group was healthy. */
+  /** Whether the group was healthy at the last reconciliation. */
   private isSettled = false;
 
   /**
-   * @param onEnd called once, when all parts have ended
+   * @param onStopped called once, when all components have stopped
    * @throws ServeError
    */
   constructor(
@@ -234,17 +249,17 @@ export class Member {
     return this.phase === 'running' && this.servers.isReady;
   }
 
-  /** The others do not list this member, and may still need its vote. */
+  /** Whether the other members have removed this member from their lists, but may still need its vote. */
   get isDeparting(): boolean {
     return this.departure.isUnderWay;
   }
 
-  /** The member has no group yet, or one that is withheld because of signs of other data. */
+  /** Whether the member has no group yet, or a group that is withheld from clients because of evidence of existing data. */
   get isUndecided(): boolean {
     return this.forming.isUndecided;
   }
 
-  /** Takes what the backup location shows; null if it has no data. */
+  /** Sets the evidence of existing data in the backup location; null if that location is empty. */
   noteBackupSign(sign: Sign | null): void {
     this.forming.backupSign = sign;
     this.schedule.onEvent();
@@ -255,19 +270,19 @@ export class Member {
     return localReport(this.parts, { phase, isReady, isLeaving, backup, trouble });
   }
 
-  /** The reports of the other members that answer. */
+  /** The reports of the other members that are reachable. */
   get otherReports(): Report[] {
     return this.peers.reports;
   }
 
-  /** Asks the others again. The returned function tells whether each report is from after this call. */
+  /** Requests new reports from the other members. The returned function tells whether all reports are newer than this call. */
   renewReports(): () => boolean {
     const first = this.peers.beginRound();
     return () =>
       [...this.peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
   }
 
-  /** Calls back when the absent members too have had a moment to answer. */
+  /** Requests new reports, and calls back when even the absent members have had a moment to respond. */
   afterRound(callback: () => void): void {
     this.peers.afterRound(callback);
   }
@@ -282,7 +297,7 @@ export class Member {
     return this.servers.proxy;
   }
 
-  /** Null while the member takes no part in a group, because it may lack the secret. */
+  /** The credentials for monitoring. Null while the member does not participate in a group, because it may lack the group's secret. */
   get observerLogin(): Credentials | null {
     return this.servers.haveBegun ? this.users.loginOf('observer') : null;
   }
@@ -374,7 +389,7 @@ export class Member {
 
   /** One timer serves all periodic work, because waking up is most of an idle member's cost. */
   private startTicker(): void {
-    // The proxies must learn the command of a stuck master before the failover.
+    // Checks well within `--down-after`, because the proxies must learn which command a master is stuck in before the failover.
     const checkMs = Math.max(RECONCILE_RETRY_MS, Math.min(BUSY_CHECK_MS, this.settings.downAfterMs / 3));
     const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
     let ticks = 0;
@@ -394,7 +409,7 @@ export class Member {
     for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
     if (this.phase === 'running' && this.servers.haveBegun && this.peers.reports.length > 0)
       this.generations.heartbeat(this.peers.contacts, this.servers.activity);
-    // Files and measurements change without an event.
+    // Files and measurements change without an event, so the heartbeat polls them.
     this.schedule.sample([
       settings.passwords(),
       settings.presentList?.(),
@@ -419,7 +434,7 @@ export class Member {
       else this.keep(group);
     } catch (error) {
       if (error instanceof ServeError) return this.stop(error);
-      // The parts that run do not need the file, and the next reconciliation reads it again.
+      // Not fatal, because the running components do not need the file, and the next reconciliation reads it again.
       if (!isSystemError(error)) throw error;
       const text = `${this.settings.self} cannot use its data directory: ${error.message}. It resumes automatically once that is fixed.`;
       this.folderTrouble = { title: 'A member cannot use its data directory', text, command: null };
@@ -428,18 +443,21 @@ export class Member {
     this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
   }
 
-  /** Clients wait for this work, so it goes on during a stop. */
+  /** Tracks the master, and advances changes of users and settings. This continues during a shutdown, because clients wait for it. */
   private administer(): void {
     const { group } = this.folder.state;
     for (const { access, server } of this.servers.supervisors) access.attach(server);
     const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
-    // A server's clock must be right before the administrator lets it serve.
+    // A server's clock must be corrected before the access coordinator lets the server accept clients.
     if (groupView !== null)
       for (const { supervisor, local } of this.servers.placedIn(groupView)) supervisor.followMaster(local);
     this.administrator.reconcile(groupView);
   }
 
-  /** Does the checks of a start, which the damaged state has prevented. @throws ServeError */
+  /**
+   * Runs the startup checks that a corrupt state file had prevented.
+   * @throws ServeError
+   */
   private resume(): void {
     this.log.notice(`${this.folder.statePath} is valid again.`);
     this.admitter.close();
@@ -496,7 +514,7 @@ export class Member {
     if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
-  /** Starts the parts, when the member is admitted. */
+  /** Starts the member's components if it is admitted to the group. */
   private begin(groupView: GroupView): void {
     const { admitter } = this;
     const isHeldBack = this.departure.holdsBack(groupView);
@@ -505,7 +523,7 @@ export class Member {
     if (isHeldBack) return this.tell([]);
     const obstacles = this.departure.prepareReturn(groupView);
     if (obstacles !== null) return this.tell(obstacles);
-    // A server that the group has removed meanwhile must not start.
+    // Adopts the newest layout first, because a server that the group has removed in the meantime must not start.
     if (this.servers.layouts?.adopt(groupView) === true) return;
     if (this.generations.isRolledBack(groupView.contacts)) {
       if (!this.generations.isIdle) return;
@@ -530,7 +548,7 @@ export class Member {
     return new ServeError('BAD_FOLDER', text);
   }
 
-  /** Ends the parts. The member goes on answering, and starts them again when it is admitted. */
+  /** Stops the components. The member keeps responding to its peers, and restarts the components when it is admitted again. */
   private withdraw(): void {
     this.phase = 'retired';
     this.tell([]);
@@ -544,7 +562,7 @@ export class Member {
   private takeOrder(request: AdminRequest, done: AdminCallback): void {
     if (!LOSSY_COMMANDS.includes(request.order))
       return executeAdminCommand(this.orderContext(), request, done);
-    // A member with more of the data may have come back since the last reports.
+    // Refreshes the reports first, because a member with more of the data may have returned since the last ones.
     this.peers.afterRound(() =>
       executeAdminCommand(this.orderContext(), request, (refusal, results) =>
         refusal === null ? this.datasets.noteLoss(() => done(null, results)) : done(refusal),

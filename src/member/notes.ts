@@ -1,15 +1,15 @@
-/** Logs each sentence about a lasting condition once, when it has lasted long enough to matter. */
+/** Tracks the member's active conditions, and logs each one once, when it has lasted long enough to matter. */
 import type { Logger } from '../base/log/logger.js';
 import { reasonIn, wordsOf, type Note, type NoteKind } from './model/note-kinds.js';
 import { hasReached, type Deadlines } from './model/schedule.js';
 import { FAILOVER_MARGIN_MS, LOG_DELAY_MS, REPAIR_WARNING_DELAY_MS, WARNING_DELAY_MS } from './times.js';
 
-/** The time after which a note is a notice, and that after which it is a warning. */
+/** For each kind of condition: how long it must last to be logged as a notice, and as a warning. */
 const DELAYS_MS: Readonly<Record<NoteKind, readonly [notice: number, warning: number]>> = {
-  // See group-log.ts.
+  // group-log.ts logs missing members.
   missing: [Infinity, Infinity],
   outage: [Infinity, Infinity],
-  // The silent members may be starting too.
+  // The warning is delayed, because the unreachable members may be starting too.
   'lost-copies': [Infinity, FAILOVER_MARGIN_MS],
   repairable: [Infinity, REPAIR_WARNING_DELAY_MS],
   dataset: [Infinity, LOG_DELAY_MS],
@@ -63,13 +63,19 @@ export class Notes {
   }
 }
 
-/** A wait for a member goes on when the error of the last attempt changes, and a weakness when its figure does. */
+/**
+ * The identity of a condition. A wait for a member stays the same condition when the last error changes, and a weakness when its
+ * measurement changes.
+ */
 function keyOf(note: Note): string {
   if (note.kind === 'weakness' || note.kind === 'fault') return note.text;
   return note.absent === undefined ? wordsOf(note) : `${note.kind} ${note.absent.name}`;
 }
 
-/** A member cannot tell whether the silent ones are lost, or work on without it. So its log offers no command that gives writes up. */
+/**
+ * The log line of a condition. It never suggests a command that discards writes while members are unreachable, because they may be working
+ * on the other side of a partition.
+ */
 function lineOf(note: Note): string {
   const { loss, text } = note;
   if (loss === undefined || loss.silent.length === 0) return wordsOf(note);

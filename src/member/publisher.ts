@@ -1,4 +1,4 @@
-/** Decides when a member's subscribers get an update, and stamps each version of its report and its routing. */
+/** Decides when a member's subscribers get an update, and numbers the revisions of its report and its routing. */
 import { shardedLayoutOf } from './model/layout.js';
 import { isSharded } from './model/member-list.js';
 import type { Report, ServerReport } from './model/report.js';
@@ -9,7 +9,7 @@ import { REPORT_BATCH_MS } from './times.js';
 
 export class Publisher {
   routing: Routing | undefined;
-  /** Proxies get the report again only when a field changes that they read. */
+  /** The report as proxies see it. It is replaced only when a field changes that proxies read. */
   proxyReport: Report | undefined;
   readonly revisions = { report: 0, routing: 0 };
   private readonly published = new Map<string, string>();
@@ -22,18 +22,18 @@ export class Publisher {
 
   /**
    * Returns whether the report has a new revision.
-   * @param access all else that decides whether a subscriber is admitted, and which secrets it gets
-   * @param answerState all else that the answers to members depend on
+   * @param access the other state that determines whether a subscriber is authorized, and which secrets it gets
+   * @param responseState the other state on which the responses to members depend
    */
   update(report: Report, routing: Routing, access: unknown, answerState: unknown): boolean {
     const { backup, reachedRuns, addresses, servers, ...rest } = report;
     const urgent = [
-      // The ledger's digest covers the contents of the files, which can be long.
+      // Only the number of `--config` fingerprints is compared, because the list can be long, and the ledger's digest covers it.
       { ...rest, typedNotes: undefined, access: { ...rest.access, files: rest.access?.files?.length } },
       servers.map(urgentPartOf),
       backup && { ...backup, newestMs: 0 },
     ];
-    // These change often, or at all members together.
+    // Changes of these fields are batched, because they happen often, or at all members simultaneously.
     const batched = JSON.stringify([
       backup,
       reachedRuns,

@@ -1,4 +1,4 @@
-/** The objects that the parts of one proxy share. */
+/** The objects that the components of one proxy share. */
 import type { Credentials } from '../client/credentials.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Knobs } from '../base/platform/knobs.js';
@@ -21,11 +21,11 @@ export type ProxyPlatform = Pick<
 >;
 
 export interface ProxyContext {
-  /** Its network makes the connections to servers, with TLS if they need it. */
+  /** The platform whose network connects to the servers, with TLS if they need it. */
   readonly platform: ProxyPlatform;
   readonly settings: CompleteSettings;
   readonly knobs: Knobs;
-  /** The proxy's own login at the servers. */
+  /** The credentials of the proxy's control connections to the servers. */
   readonly credentials: Credentials;
   readonly log: Logger;
   readonly counters: ProxyCounters;
@@ -34,22 +34,22 @@ export interface ProxyContext {
   readonly oversized: OversizedCommands;
   readonly scripts: ScriptStore;
   readonly links: LinkPool;
-  /** Shared links have their own time in each turn, because one of them carries the replies of many clients. */
+  /** The input queues. Shared links get a separate time budget in each turn, because one link carries the replies of many clients. */
   readonly clientInputs: InputQueue;
   readonly linkInputs: InputQueue;
-  /** Gives idle clients their turns to resume their sessions. */
+  /** Spreads out the reconnections of idle clients that need to resume their sessions. */
   readonly idleReturns: Pacer;
-  /** Clients by the id that a server has told them. CLIENT TRACKING names a client by that id. */
+  /** Clients by the id that a server has reported to them, which is how CLIENT TRACKING names a client. */
   readonly clientsById: Map<number, TrackingPeer>;
-  /** By address: when a server's member has last reported that it runs a slow command. */
+  /** By server address: when the server's member last reported that it is running a slow command. */
   readonly busyAtMs: Map<string, number>;
   /** Why no master can be expected without an operator; null while one can. */
   outage: string | null;
-  /** Servers that do not know the command SESSION. */
+  /** The server incarnations that do not support the command SESSION. */
   readonly termsWithoutSessions: WeakSet<Term>;
 }
 
-/** Whether this many bytes are more than the proxy keeps for a client in one place. */
+/** Whether this many bytes exceed what the proxy keeps for a client in one buffer. */
 export function exceedsLimits({ settings, knobs, memory }: ProxyContext, bytes: number): boolean {
   return (
     bytes > knobs.proxyGuaranteedBytes &&

@@ -13,9 +13,9 @@ export interface ProxyCounters {
   pausedMs: number;
   /** Commands and transactions that got the error that their outcome is unknown. */
   unknownOutcomes: number;
-  /** Commands that got an error because they had reached a limit of waiting. */
+  /** Commands that got an error because they had waited too long, or too many were waiting. */
   expiredCommands: number;
-  /** Writes that were answered, and that the next master is known to lack. */
+  /** Acknowledged writes that the next master is known to lack. */
   lostWrites: number;
   /** Clients that were disconnected because a reply did not match its command. */
   replyMismatches: number;

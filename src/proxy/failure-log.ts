@@ -1,4 +1,4 @@
-/** Tells the operator of the commands that the proxy has answered with an error of its own. One line stands for many clients. */
+/** Logs the commands that the proxy itself has failed with an error. One line summarizes many clients. */
 import type { Logger } from '../base/log/logger.js';
 import type { ProxyCounters } from './counters.js';
 

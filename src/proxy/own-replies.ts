@@ -10,7 +10,7 @@ export function errorReply(text: string): Buffer {
 
 export const OK = encodeReply('+OK');
 export const QUEUED = encodeReply('+QUEUED');
-/** For a command that has no reply. */
+/** The empty reply for a command that has none. */
 export const NO_REPLY = Buffer.alloc(0);
 
 export const OUTCOME_UNKNOWN = errorReply(
@@ -35,7 +35,7 @@ export function transactionFailedFor(error: Buffer): Buffer {
   return Buffer.concat([Buffer.from('-EXECABORT '), error.subarray(1)]);
 }
 
-/** Its code is none of those after which client libraries send a command again. */
+/** The error code is chosen so that client libraries do not retry the command. */
 export const NOT_REPEATED = errorReply(
   'STALLED The server was lost while it ran this command, so the proxy does not send it to another one. It has had no effect.',
 );
@@ -65,7 +65,11 @@ export const PROTECTED = errorReply(
     'Give the default user of the servers a password, or start the proxy with --protected-mode no.',
 );
 
-/** @param limit the limit that was reached @param reason why no master takes the command */
+/**
+ * The error for a command that found no master.
+ * @param limit the limit that was reached
+ * @param reason why no master accepts the command
+ */
 export function noMaster(limit: string, reason: string): Buffer {
   return errorReply(`MASTERDOWN The command was not executed: no master was available ${limit}. ${reason}`);
 }

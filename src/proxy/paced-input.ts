@@ -6,16 +6,16 @@
  */
 import type { Connection, Platform } from '../base/platform/platform.js';
 
-/** Input is handled as it arrives for this long in a turn. Input that had to wait gets as much again. */
+/** Input is handled as it arrives for this long in each turn. Deferred input gets the same budget again. */
 const TURN_MS = 10;
-/** The clock starts after this much input, so that a quiet proxy rarely reads it. */
+/** The turn is timed only after this much input, so that a quiet proxy rarely reads the clock. */
 const UNTIMED_BYTES = 128 * 1024;
-/** The fixed cost of a read, in bytes that take as long. */
+/** The fixed cost of one read, expressed as the number of bytes that take equally long. */
 const READ_COST_BYTES = 256;
 /** A connection with less waiting input is not paused, because that costs two system calls. */
 const READ_AHEAD_BYTES = 4096;
 
-/** Inputs that share the time of a turn, and take turns when it is used up. */
+/** Shares the time of a turn among connections, and serves them round-robin once it is used up. */
 export class InputQueue {
   private readonly waiting = new Set<PacedInput>();
   private untimedBytes = 0;

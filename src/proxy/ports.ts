@@ -5,12 +5,12 @@ import { systemErrorText } from '../base/platform/system-errors.js';
 import type { ProxyContext } from './context.js';
 import { ProxyError } from './errors.js';
 
-/** All users of the machine can reach the port too. The rights of the socket's folder can be stricter. */
+/** The Unix socket is open to all local users, as the TCP port is. The permissions of its directory can restrict that. */
 const SOCKET_MODE = 0o666;
 
 export interface Port {
   readonly address: Address;
-  /** For the log. */
+  /** Where the port leads, for the log. */
   readonly destination: string;
   accept(connection: Connection): void;
   onBound?(address: HostAndPort): void;
@@ -25,7 +25,7 @@ export class Ports {
     private readonly ports: readonly Port[],
   ) {}
 
-  /** The error is STOPPED if {@link close} has come first. */
+  /** Opens all ports. The error is STOPPED if {@link close} is called first. */
   open(callback: (error: ProxyError | null) => void): void {
     this.openNext((this.listeners = []), callback);
   }

@@ -39,7 +39,7 @@ export class Proxy {
   /** The addresses that were bound; null before the start, and without that port. */
   address: HostAndPort | null = null;
   replicaAddress: HostAndPort | null = null;
-  /** See {@link refuseClients}. */
+  /** Whether the ports are closed by {@link refuseClients}. */
   isRefusing = false;
   onRouteChange: (() => void) | null = null;
 
@@ -67,7 +67,7 @@ export class Proxy {
   ) {
     const knobs = knobsOf(platform);
     const complete = withDefaults(settings, knobs);
-    // Among other uses, this bounds the free buffers that the pool keeps for reuse.
+    // This also limits the free buffers that the pool keeps for reuse.
     const plentyBytes = complete.maxTotalBytes / 8;
     this.context = {
       platform,
@@ -130,7 +130,7 @@ export class Proxy {
     this.listen(callback);
   }
 
-  /** One half of {@link start}, for an owner that gets the proxy's login later. */
+  /** The first half of {@link start}: opens the ports, for an owner that obtains the proxy's credentials later. */
   listen(callback: (error: ProxyError | null) => void): void {
     const { context, servers } = this;
     this.timers.push(context.platform.timers.every(TICK_INTERVAL_MS, () => this.tick()));
@@ -140,14 +140,14 @@ export class Proxy {
     this.admitClients(callback);
   }
 
-  /** The other half. */
+  /** The second half of {@link start}: starts to look for the servers. */
   findServers(): void {
     this.servers.start();
   }
 
   /**
-   * Sets the nodes at which the cluster is searched. Before {@link findServers} this also turns the proxy of a group into that of a
-   * cluster, and its waiting clients keep their connections and commands.
+   * Sets the seed nodes of the cluster. Before {@link findServers} this also turns a group's proxy into a cluster proxy; waiting clients
+   * keep their connections and commands.
    */
   useCluster(seeds: readonly HostAndPort[]): void {
     if (this.servers instanceof ShardMap) return void (this.servers.seeds = seeds);
@@ -161,13 +161,13 @@ export class Proxy {
     }
   }
 
-  /** Gives the reason for the errors of commands that have waited too long before {@link findServers}. */
+  /** Sets the reason given in the errors of commands that time out before {@link findServers} is called. */
   explainWait(reason: string): void {
     if (this.servers instanceof ShardMap) this.servers.problem = reason;
     else this.servers.discoveryProblem = reason;
   }
 
-  /** While there is a reason, commands that find no master fail soon, because waiting would not help. */
+  /** Sets or clears a known outage. During one, commands that find no master fail quickly, because waiting would not help. */
   noteOutage(reason: string | null): void {
     if (reason === this.context.outage) return;
     this.context.outage = reason;
@@ -203,12 +203,12 @@ export class Proxy {
     this.finishIfEmpty();
   }
 
-  /** See `isToldMaster`. The server still has to confirm its role. */
+  /** Sets the master from outside (see `isMasterExternal`). The server still has to confirm its role. */
   tellMaster(master: HostAndPort): void {
     if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.tell(master);
   }
 
-  /** While this is false, the proxy searches its `durableServers` even if it has a master. */
+  /** Sets whether the owner is pushing the master. If not, the proxy polls its `durableServers` even while it has a master. */
   setMasterPushed(isPushed: boolean): void {
     if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.updateSearch(isPushed);
   }
@@ -217,17 +217,17 @@ export class Proxy {
     return this.servers instanceof MasterRoute && this.servers.isSearching;
   }
 
-  /** A server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
+  /** Reports that a server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
   noteStall(server: HostAndPort, stall: StalledCommand): void {
     for (const client of this.clients) client.noteStall(server, stall);
   }
 
-  /** A server runs a slow command, so its silence does not mean that the connections to it are dead. */
+  /** Reports that a server is running a slow command, so that its silence is not mistaken for dead connections. */
   noteBusy(server: HostAndPort): void {
     this.context.busyAtMs.set(formatAddress(server), this.context.platform.clock.monotonicMs());
   }
 
-  /** The cluster was set up anew at the same addresses. */
+  /** Forgets the known cluster, because a new one was set up at the same addresses. */
   forgetCluster(): void {
     if (this.servers instanceof ShardMap) this.servers.forgetCluster();
   }
@@ -237,12 +237,12 @@ export class Proxy {
     return this.servers instanceof ShardMap ? this.servers.nodes.get(id)?.address : undefined;
   }
 
-  /** Closes the connections of all clients at once. */
+  /** Closes the connections of all clients immediately. */
   disconnectClients(): void {
     for (const client of this.clients) client.destroy();
   }
 
-  /** The lag of a replica is known to within two polls. */
+  /** The poll interval. It also limits the accuracy of a replica's lag, which is known to within two polls. */
   private get pollIntervalMs(): number {
     const { replicaPort, maxReplicaLagMs } = this.context.settings;
     return replicaPort === undefined

@@ -4,26 +4,26 @@ import { BytesSet } from '../base/resp/bytes-map.js';
 import { LOAD_EVICTABLE } from '../base/resp/observers.js';
 
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
-/** A program that makes a new script for each call must not delay a failover. */
+/** The limit for remembered EVAL scripts, so that an application that generates a script for each call cannot delay a failover. */
 const MAX_EVALUATED_SCRIPTS = 500;
 const MAX_LOADED_SCRIPTS = 5000;
 const MAX_FOUND_SCRIPTS = 100;
-/** A server that keeps every loaded script for ever gets this much of those of EVAL, in all. */
+/** The total size of EVAL scripts that are preloaded into a server which never evicts loaded scripts. */
 const MAX_PINNED_BYTES = 4 * 1024 * 1024;
 
 export class ScriptStore {
-  /** Counts the sources that were new. */
+  /** Counts all scripts that were added. */
   additions = 0;
-  /** Counts the sources that were new to SCRIPT LOAD. */
+  /** Counts the scripts that were added by SCRIPT LOAD. */
   loads = 0;
-  /** Sources, oldest first. Those of EVAL are apart, so that they cannot push out those of SCRIPT LOAD. */
+  /** The script sources, oldest first. Those of EVAL are kept separately, so that they cannot evict those of SCRIPT LOAD. */
   private readonly loaded = new BytesSet();
   private readonly evaluated = new BytesSet();
   private totalBytes = 0;
   /** The sources of EVAL that were sent to a server which cannot evict them. */
   private readonly pinned = new BytesSet();
   private pinnedBytes = 0;
-  /** The results of {@link find}, because a refusal reaches many calls of the same script. */
+  /** Caches the results of {@link find}, because one refusal affects many calls of the same script. */
   private readonly found = new Map<string, string>();
 
   get sources(): readonly string[] {
@@ -35,7 +35,7 @@ export class ScriptStore {
     return ['SCRIPT', this.loaded.has(source) ? 'LOAD' : LOAD_EVICTABLE, source];
   }
 
-  /** Those of these sources that a server may get although it would never evict them. {@link notePinned} uses the allowance up. */
+  /** The given sources that may be loaded into a server that never evicts them. {@link recordPinned} uses up the allowance. */
   pinnable(sources: readonly string[]): string[] {
     let { pinnedBytes } = this;
     let count = this.pinned.size;

@@ -4,7 +4,7 @@ import type { Password } from '../client/credentials.js';
 import { DEFAULT_KNOBS, type Knobs } from '../base/platform/knobs.js';
 import type { TlsServerSettings } from '../base/platform/tls.js';
 
-/** Names and passwords are text, and are sent as UTF-8. */
+/** The documented settings of a proxy. Names and passwords are text, and are sent as UTF-8. */
 export interface ProxyBasics {
   /** For a group: at least one sentinel. The others are discovered. */
   readonly sentinels?: readonly HostAndPort[];
@@ -12,9 +12,9 @@ export interface ProxyBasics {
   readonly name?: string;
   /** For a cluster, in the place of `sentinels` and `name`: at least one node. The others are discovered. */
   readonly cluster?: readonly HostAndPort[];
-  /** For a cluster: whether MGET, MSET, DEL and their like may have keys in several slots. Default: all but MSET may. */
+  /** For a cluster: whether multi-key commands such as MGET, MSET and DEL may span slots. Default: all but MSET may. */
   readonly splitCommands?: boolean;
-  /** The login of the proxy's own connections to the servers. Clients log in by themselves. */
+  /** The credentials of the proxy's own connections to the servers. Clients log in with their own. */
   readonly masterUsername?: string;
   readonly masterPassword?: Password;
   readonly sentinelUsername?: string;
@@ -43,7 +43,7 @@ export interface ProxyBasics {
   readonly shutdownTimeoutMs?: number;
   /** Refuse clients of other machines while the server needs no password. Default: true. */
   readonly protectedMode?: boolean;
-  /** Close a subscriber that may have missed messages also if the servers are not durable. Default: true. */
+  /** Disconnect a subscriber that may have missed messages, even if the servers are not durable. Default: true. */
   readonly closeSubscribers?: boolean;
 }
 
@@ -54,7 +54,7 @@ export interface ProxySettings extends ProxyBasics {
   readonly listenTls?: () => TlsServerSettings;
   /** A connection with a descriptor from this number on is closed before its TLS handshake. Default: none. */
   readonly firstReservedDescriptor?: number;
-  /** Replaces the arguments of a client's accepted AUTH for later links, so that the client outlasts a change of its password. */
+  /** Rewrites the arguments of a client's accepted AUTH for later links, so that the client survives a change of its password. */
   readonly renewLogin?: (login: readonly string[]) => readonly string[];
   /** Whether one node of the cluster passes this command on to all others, as the members of `vedette serve` do. */
   readonly isSpreadByNodes?: (args: readonly string[]) => boolean;
@@ -62,19 +62,25 @@ export interface ProxySettings extends ProxyBasics {
   readonly usesHostNames?: boolean;
   /** The stable name of the shard whose node announces this address. A shard without one is named by its slots. */
   readonly shardNameAt?: (node: HostAndPort) => string | undefined;
-  /** The proxy asks no sentinel, because its owner calls `tellMaster`. */
+  /** The proxy queries no sentinels, because its owner calls `setMaster`. */
   readonly isToldMaster?: boolean;
-  /** Only the nodes of one cluster accept the proxy's login, as in a group of `vedette serve`. Their ids then need not identify it. */
+  /**
+   * Only the nodes of one cluster accept the proxy's login, as under `vedette serve`. The cluster then need not be recognized by its node
+   * ids.
+   */
   readonly isLoginExclusive?: boolean;
   /** The id of the only dataset that the proxy may serve now. A server that names another one in INFO is not used. */
   readonly datasetId?: () => string | null;
-  /** Without clients a cluster's proxy only keeps its connections alive, because nothing depends on how current its map is. */
+  /** While it has no clients, a cluster proxy only keeps its connections alive, because nothing depends on a current slot map. */
   readonly mayBeDormant?: boolean;
-  /** The servers of a durable group that elects by itself. The proxy asks them when its owner fails to tell the master, and reads from no other replica. */
+  /**
+   * The servers of a self-electing durable group. The proxy polls them when its owner fails to report the master, and reads from no other
+   * replica.
+   */
   readonly durableServers?: () => readonly HostAndPort[];
 }
 
-/** A shorter lag cannot be measured by polls. */
+/** The lowest `maxReplicaLagMs`, because polling cannot measure a shorter lag. */
 export const LEAST_REPLICA_LAG_MS = 40;
 
 export const DEFAULTS = {

@@ -1,16 +1,19 @@
-/** How long the clients of a proxy wait for their replies: from the arrival of a whole command to its reply. */
+/** Measures the latency that a proxy's clients see: from the arrival of a complete command to its reply. */
 import type { Clock } from '../base/platform/platform.js';
 import type { CommandQueue } from './state/command-queue.js';
 
-/** The upper limits of the buckets. A further bucket has all longer waits. Members tell each other the counts without these limits. */
+/**
+ * The upper bounds of the histogram's buckets. One more bucket holds all higher latencies. Members exchange the counts without these
+ * bounds.
+ */
 export const WAIT_LIMITS_MS: readonly number[] = [
   0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,
 ];
 
-/** Further commands count as part of the last arrival. */
+/** The limit of tracked arrivals for one client. Further commands count as part of the last arrival. */
 const MOST_ARRIVALS = 1024;
 
-/** The counts of one run of a proxy. */
+/** The histogram counts of one proxy process. */
 export interface ProxyWaits {
   readonly id: string;
   readonly counts: readonly number[];
@@ -29,11 +32,11 @@ export class WaitHistogram {
 }
 
 /**
- * Times the commands of one client. It reads the clock once for each arrival and for each batch of replies, and not for each command.
- * A blocking command waits on purpose, so it is left out, with the commands that arrive beside or behind it.
+ * Times the commands of one client. It reads the clock once for each arrival and each batch of replies, not for each command. Blocking
+ * commands wait on purpose, so they are left out, along with the commands that arrive with or after them.
  */
 export class WaitTimer {
-  /** Rings of the arrivals: the number behind the last command, and the time, or NaN if they are left out. They grow on demand. */
+  /** Ring buffers of the arrivals, grown on demand: the number after an arrival's last command, and its time, or NaN if it is left out. */
   private readonly ends = [0];
   private readonly timesMs = [NaN];
   private first = 0;

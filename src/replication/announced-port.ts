@@ -1,4 +1,4 @@
-/** The port that this server names to its master and to the members of its durable group. */
+/** The port that this server announces to its master and to the members of its durable group. */
 import { replicationPort } from '../base/config/client-port.js';
 import type { ConfigValues } from '../base/config/directives/index.js';
 

@@ -1,11 +1,14 @@
-/** Applies `repl-backlog-size`. With `repl-backlog-follows-maxmemory` it is derived, because the backlog counts as used memory. */
+/**
+ * Applies `repl-backlog-size`. With `repl-backlog-follows-maxmemory` the size is derived from the memory limit, because the backlog counts
+ * as used memory.
+ */
 import { memoryLimitBytes } from '../base/config/memory-limit.js';
 import type { Server } from '../engine/server/server.js';
 
 const LEAST_BYTES = 16 * 1024;
 const MOST_BYTES = 64 * 1024 * 1024;
 const SHARE_OF_MAXMEMORY = 1 / 16;
-/** Without `maxmemory`: the share of the memory of the machine or container. */
+/** The backlog's fraction of the memory of the machine or container, if `maxmemory` is not set. */
 const SHARE_OF_LIMIT = 1 / 32;
 
 export function derivedBacklogBytes(limitBytes: number): number {

@@ -1,11 +1,12 @@
 /**
- * The last part of the replication stream. All replicas and all partial resynchronisations read from this one copy.
+ * The replication backlog: the most recent part of the replication stream. All replicas and all partial resynchronisations read from this
+ * one buffer.
  *
- * The bytes are in blocks that are only appended to, so sockets can get pieces of them without a copy. Each replica has a
- * cursor. A block is dropped when no cursor has to read it and the remaining backlog is still as long as configured.
- * Therefore a slow replica can make the backlog longer than configured, up to the replica's output buffer limit.
+ * The bytes are in append-only blocks, so sockets can get slices of them without copying. Each replica has a cursor. A block is dropped
+ * when no cursor has to read it and the remaining backlog is still as long as configured. Therefore a slow replica can make the backlog
+ * longer than configured, up to the replica's output buffer limit.
  *
- * The blocks in the middle of a large command are views of the command's own buffer, and each holds that buffer.
+ * The blocks in the middle of a large command are views of the command's own buffer, and each holds a reference to that buffer.
  */
 import { allocateBytes, copyBytes, equalBytes, withView } from '../base/resp/byte-ranges.js';
 import type { Request } from '../base/resp/request.js';
@@ -19,20 +20,20 @@ const MIN_BACKLOG_BYTES = 16 * 1024;
 const MAX_BLOCK_BYTES = 64 * 1024;
 /** The backlog is trimmed by whole blocks, so a block is only a small part of it. */
 const BLOCKS_PER_BACKLOG = 16;
-/** Lag comes in bursts, so its memory is kept for so many calls of the periodic work. */
+/** Replica lag comes in bursts, so the overflow memory is kept for this many runs of the periodic work. */
 const OVERFLOW_IDLE_CHECKS = 5;
-/** The periodic work copies at most so much out of shared buffers, because clients wait meanwhile. */
+/** One run of the periodic work copies at most this many bytes out of shared buffers, because clients wait meanwhile. */
 const MAX_UNSHARED_BYTES = 8 * 1024 * 1024;
 
 class Block {
   bytes: Buffer;
-  /** The length of the buffer. Reading it from a Buffer takes longer. */
+  /** The length of the block's buffer, cached because reading it from a Buffer is slower. */
   readonly capacity: number;
   used = 0;
   next: Block | null = null;
   /** The number of cursors whose next byte is, or will be, in this block. */
   readers = 0;
-  /** False if the socket of a closed cursor may still have a piece of it. */
+  /** False if the socket of a closed cursor may still hold a slice of the block. */
   isReusable = true;
   /** For the first block in a shared buffer: the range of that buffer that was appended, with the parts that were copied. */
   appended: { readonly start: number; readonly end: number } | null = null;
@@ -41,7 +42,7 @@ class Block {
     /** Offset of the first byte. */
     readonly start: number,
     readonly pool: BlockPool,
-    /** The buffer of which the bytes are a view; null if they are the pool's. */
+    /** The shared buffer of which the block's bytes are a view; null if they come from the pool. */
     public shared: SharedBuffer | null = null,
     bytes = pool.take(),
   ) {
@@ -113,12 +114,12 @@ export class Backlog {
     this.trim();
   }
 
-  /** The memory that lagging readers have caused, whether or not they still need it. */
+  /** The extra memory that was allocated for lagging readers, whether or not they still need it. */
   get overflowBytes(): number {
     return this.pool.overflowBytes;
   }
 
-  /** Periodic work: gives up the buffers that a replica which lagged has left, unless they were needed again. */
+  /** Periodic work: frees the buffers that were allocated for a lagging replica, unless they were needed again. */
   releaseSpare(): void {
     const { overflowCount } = this.pool;
     this.idleChecks = overflowCount === this.checkedOverflowCount ? this.idleChecks + 1 : 0;
@@ -137,11 +138,11 @@ export class Backlog {
     blockCounts.garbageBytes += this.sharedBytes;
   }
 
-  /** Gives up the memory that lagging readers have left. Returns false if there is none, or if one still needs it. */
+  /** Frees the memory that was allocated for lagging readers. Returns false if there is none, or if a reader still needs it. */
   releaseOverflow(): boolean {
     const { pool } = this;
     if (pool.overflowBytes === 0) return false;
-    // An idle stream would keep a whole slab for its last blocks.
+    // Move the remaining blocks out of the slabs, or an idle stream would keep an entire slab for its last blocks.
     for (let block: Block | null = this.head; block !== null; block = block.next) {
       if (block.pool !== pool || block.shared !== null || !isOverflow(block.bytes)) continue;
       const bytes = pool.takePermanent();
@@ -217,7 +218,7 @@ export class Backlog {
     else blockCounts.garbageBytes += shared.bytes.length;
   }
 
-  /** Copies the blocks that keep much more memory than their own: the rest of a trimmed command, and those in a sparse region. */
+  /** Copies the blocks that pin much more memory than they use: the remainder of a trimmed command, and blocks in a sparse region. */
   private unshare(): void {
     const trimmed = this.trimmedBuffer();
     let leftBytes = MAX_UNSHARED_BYTES;
@@ -261,9 +262,9 @@ function poolFor(backlogBytes: number): BlockPool {
 
 /** The position of a replica in the stream. */
 export interface StreamCursor {
-  /** The bytes that memory holds for it. */
+  /** The bytes that are held in memory for this cursor. */
   readonly pendingBytes: number;
-  /** Its next bytes come from the append-only log (disk-backlog/). */
+  /** Whether the cursor's next bytes come from the AOF (disk-backlog/). */
   readonly isOnDisk: boolean;
   /** As {@link BacklogCursor.read}. */
   read(maxBytes: number): Buffer | null;
@@ -308,7 +309,7 @@ export class BacklogCursor implements StreamCursor {
     return bytes;
   }
 
-  /** Views of the next blocks, until they have at least so many bytes. They are valid until the backlog or the cursor changes. */
+  /** Views of the next blocks, with at least `minBytes` in total if available. They are valid until the backlog or the cursor changes. */
   peekBlocks(minBytes: number): Buffer[] {
     const views: Buffer[] = [];
     let block: Block | null = this.block;
@@ -323,7 +324,7 @@ export class BacklogCursor implements StreamCursor {
     return views;
   }
 
-  /** Passes bytes, which must be pending. */
+  /** Advances the cursor by `count` bytes, which must be pending. */
   skip(count: number): void {
     let position = this.position + count;
     while (position > this.block.used) {
@@ -333,7 +334,7 @@ export class BacklogCursor implements StreamCursor {
     this.position = position;
   }
 
-  /** Passes the next bytes if they are equal to a range. So many must be pending. */
+  /** Advances the cursor over the next bytes if they equal the given range. That many bytes must be pending. */
   skipEqual(bytes: Buffer, start: number, end: number): boolean {
     let { block, position } = this;
     for (let at = start; at < end; block = block.next!, position = 0) {
@@ -368,7 +369,7 @@ export class BacklogCursor implements StreamCursor {
     this.backlog.trim();
   }
 
-  /** A command that continues in a shared buffer lies there as a whole, so it needs no copy. */
+  /** A command that continues in a shared buffer is contiguous there, so it needs no copy. */
   private locateInShared(request: Request, maxBytes: number): boolean {
     const { next, used } = this.block;
     if (next === null || next.shared === null || next.appended === null) return false;

@@ -1,18 +1,20 @@
 /**
- * The buffers of a backlog's blocks.
+ * The pool of buffers for a backlog's blocks.
  *
- * The C library does not return freed buffers of this size to the system. So the blocks for the configured size are reused for good. Those
- * for a lagging replica are cut from large slabs, which the system does get back when the lag is over.
+ * The C library does not return freed buffers of this size to the system. So the blocks for the configured size are permanent, and reused.
+ * The overflow blocks for a lagging replica are cut from large slabs, which the system does get back when the lag is over.
  */
 import { allocateBytes, withView } from '../base/resp/byte-ranges.js';
 import { blockCounts, usesRegions } from '../data/keyspace/store/blocks.js';
 import { MAX_PREPARED_BYTES, SMALLEST_REGION_BYTES } from '../data/keyspace/store/regions.js';
 
-/** In a process that is not only a server, a slab has this many blocks. */
+/** The blocks per slab in a process that runs more than a server, such as an embedding application. */
 const BLOCKS_PER_SMALL_SLAB = 16;
-/** The permanent blocks exceed the configured size by this share, for the usual lag of replicas. */
+/** The permanent blocks exceed the configured backlog size by this fraction, for the usual lag of replicas. */
 const LAG_SHARE = 1 / 4;
-/** A stream that takes fewer blocks between two preparations has too few page faults to matter. */
+/**
+ * Pages are not prefaulted for a stream that uses fewer blocks than this between two runs, because its page faults are too few to matter.
+ */
 const MIN_PREPARED_DEMAND = 2;
 
 export class BlockPool {
@@ -35,7 +37,7 @@ export class BlockPool {
     this.maxPermanentCount = Math.ceil((backlogBytes * (1 + LAG_SHARE)) / blockBytes) + 2;
   }
 
-  /** The memory of the slabs, as far as it was used. */
+  /** The memory of the slabs that has been used so far. */
   get overflowBytes(): number {
     return this.slabBytes - (this.slabRest?.length ?? 0);
   }
@@ -59,7 +61,7 @@ export class BlockPool {
     return this.takePermanent() ?? this.takeOverflow();
   }
 
-  /** Null if all are in use. */
+  /** Takes a permanent block; null if all are in use. */
   takePermanent(): Buffer | null {
     const free = this.freePermanent.pop();
     if (free !== undefined || this.permanentCount === this.maxPermanentCount) return free ?? null;

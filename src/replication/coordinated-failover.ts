@@ -1,8 +1,8 @@
 /**
  * FAILOVER: makes a replica the master and this server its replica, without losing a write.
  *
- * Writes are paused until a replica has acknowledged all of them. Then this server connects to that replica as its master,
- * and its PSYNC asks the replica to promote itself. If the replica refuses, this server becomes the master again.
+ * Writes are paused until a replica has acknowledged all of them. Then this server connects to that replica as its master, and its PSYNC
+ * tells the replica to promote itself. If the replica refuses, this server becomes the master again.
  */
 import type { Timer } from '../base/platform/platform.js';
 import type { Server } from '../engine/server/server.js';
@@ -16,17 +16,17 @@ export interface FailoverTarget {
 }
 
 export interface FailoverOptions {
-  /** Null: the first replica that has acknowledged all writes. */
+  /** The replica to promote; null for the first one that has acknowledged all writes. */
   readonly target: FailoverTarget | null;
   /** After the timeout the target becomes the master even if it lacks writes. */
   readonly force: boolean;
   /** 0 means no timeout. */
   readonly timeoutMs: number;
-  /** Set for the hand-over before a shutdown. */
+  /** Set for the switchover before a shutdown. */
   readonly shutdown?: {
     /** Whether this replica, which has all writes, becomes the target. */
     readonly choose: (session: ReplicaSession) => boolean;
-    /** Gets null after the hand-over, or the reason for its abort. */
+    /** Called with null after the switchover, or with the reason for its abort. */
     readonly onEnd: (problem: string | null) => void;
   };
 }
@@ -51,7 +51,7 @@ type FailoverState =
       readonly kind: 'waiting';
       readonly options: FailoverOptions;
       readonly timer: Timer | null;
-      /** The offset before the request for acknowledgements, which their answers do not count; null without one. */
+      /** The offset before REPLCONF GETACK, which the replicas' acknowledgements do not include; null if none was sent. */
       readonly askedAt: Offset | null;
     }
   | { readonly kind: 'handing-over'; readonly target: FailoverTarget; readonly timer: Timer | null }
@@ -67,9 +67,9 @@ const STATE_NAMES = {
 } as const;
 
 /**
- * The time that the new master of a durable group has for its reply, and for each advance while it catches up. Giving up is safe
- * there, because the old master campaigns before it leads again. So it is before a shutdown, where the old master takes no write
- * again. Otherwise a plain master waits for FAILOVER ABORT, as in Redis.
+ * The time that the new master has for its reply, and in a durable group for each bit of progress while it catches up. The timeout applies
+ * in a durable group, where the old master campaigns before it leads again, and before a shutdown, where it never accepts a write again.
+ * Otherwise giving up is unsafe, so the master waits for FAILOVER ABORT, as in Redis.
  */
 const REPLY_TIMEOUT_MS = 5000;
 
@@ -168,11 +168,11 @@ export class CoordinatedFailover {
     return this.server.config.values['min-replicas-to-acknowledge'] > 0;
   }
 
-  /** A plain replica acknowledges only once a second unless it is asked. */
+  /** Whether to send REPLCONF GETACK. Without it a non-durable replica acknowledges only once a second. */
   private needsAcks({ shutdown }: FailoverOptions): boolean {
     if (this.isDurable) return false;
     if (shutdown !== undefined) return true;
-    // CLIENT PAUSE promises that the offset stays.
+    // CLIENT PAUSE guarantees that the offset does not change, so nothing is appended during one.
     return (
       !this.server.pause.isActive &&
       this.replicas.list.some((session) => !session.hasApplied(this.role.offset))

@@ -30,9 +30,9 @@ const MAX_ANCESTORS = 32;
 
 export class History {
   readonly stream: OutgoingStream;
-  /** The stored term of the last record of a durable group in this history (failover/durable/history.ts). */
+  /** The term of the last membership record of a durable group in this history, in its stored form (failover/durable/history.ts). */
   term: string | undefined = undefined;
-  /** The lowest offset of a replica that the append-only log can serve. */
+  /** The lowest replica offset from which the AOF can serve a partial resynchronisation. */
   firstOffsetOnDisk: () => number = () => Infinity;
   private current: Identity;
   /** The history that the append-only log had when it was opened. */
@@ -74,7 +74,7 @@ export class History {
       .slice(0, MAX_ANCESTORS);
   }
 
-  /** The dataset has gone back to an earlier state, which may be from before some of them ended. */
+  /** Forgets the ancestor histories, because the dataset was rewound to a state that may precede the end of some of them. */
   forgetAncestors(): void {
     this.ancestors = [];
   }
@@ -97,7 +97,7 @@ export class History {
     return sharedEnd(this.current, replid);
   }
 
-  /** The histories that the one with an id continues, as far as this server knows them. The newest is first. */
+  /** The histories from which the history `replid` has branched off, as far as this server knows them. The newest is first. */
   forksBefore(replid: string): readonly PreviousHistory[] {
     if (this.sharedEnd(replid) === null) return this.logged?.replid === replid ? this.logged.earlier : [];
     const forks = forksOf(this.current);
@@ -125,7 +125,7 @@ export class History {
     return this.loaded;
   }
 
-  /** The dataset changes, or a replica is about to learn the id. */
+  /** Forgets the loaded position, because the dataset changes or a replica is about to learn the new replication id. */
   forgetLoaded(): void {
     this.loaded = null;
   }
@@ -196,8 +196,8 @@ export class History {
   }
 
   /**
-   * A restarted master becomes a replica, because it was replaced while it was away. If its dataset is still the one that it
-   * has loaded, it returns to the history that the new master knows.
+   * A restarted master becomes a replica, because it was replaced while it was down. If its dataset is still the one that it has loaded, it
+   * returns to the history that the new master knows.
    * @returns the database that the stream has selected there; null if the dataset has changed
    */
   returnToLoaded(): number | null {

@@ -10,8 +10,8 @@ declare const offsetBrand: unique symbol;
 declare const replicationIdBrand: unique symbol;
 
 /**
- * A position in a replication stream: the number of bytes up to and including it. The first byte has offset 1. A replica at
- * offset X has all bytes up to X and asks for X + 1.
+ * A position in a replication stream: the number of bytes up to and including it. The first byte has offset 1. A replica at offset X has
+ * all bytes up to X and requests X + 1.
  */
 export type Offset = number & { readonly [offsetBrand]: true };
 
@@ -24,7 +24,7 @@ export const NO_REPLICATION_ID = '0'.repeat(40);
 /** The offset before the first byte. */
 export const START = 0 as Offset;
 
-/** Checks an offset. Additions to a number that is no safe integer can have no effect, so such offsets are refused. */
+/** Validates an offset. Anything but a safe integer is rejected, because additions to it can have no effect. */
 export function toOffset(value: number): Offset {
   if (!Number.isSafeInteger(value)) throw new RangeError(`replication offset out of range: ${value}`);
   return value as Offset;
@@ -50,7 +50,7 @@ export function randomReplicationId(hex: (length: number) => string): Replicatio
 /** The history that the present one continues. Its replicas can resume here if they have nothing from `end` on. */
 export interface PreviousHistory {
   readonly replid: ReplicationId;
-  /** The first offset that is not shared with it (INFO's `second_repl_offset`). */
+  /** The first offset that the current history does not share with this one (INFO's `second_repl_offset`). */
   readonly end: Offset;
 }
 
@@ -58,11 +58,11 @@ export interface PreviousHistory {
 export interface Identity {
   readonly replid: ReplicationId;
   readonly previous: PreviousHistory | null;
-  /** The histories before that, the newest first. Redis forgets them. */
+  /** The histories before `previous`, the newest first. Redis forgets them. */
   readonly earlier: readonly PreviousHistory[];
 }
 
-/** Each promotion and each start of a master adds one. */
+/** Each promotion and each start of a master adds one earlier history. */
 const MOST_EARLIER_HISTORIES = 64;
 
 /** A history without a previous one: at start, when the first backlog is created, after a full resynchronisation. */
@@ -79,12 +79,12 @@ export function branchOff(identity: Identity, replid: ReplicationId, at: Offset)
   return { replid, previous: { replid: identity.replid, end: advance(at, 1) }, earlier };
 }
 
-/** All histories that one continues, the newest first. */
+/** All histories from which the current one has branched off, the newest first. */
 export function forksOf({ previous, earlier }: Identity): readonly PreviousHistory[] {
   return previous === null ? earlier : [previous, ...earlier];
 }
 
-/** The first offset that is not shared with the history of an id: Infinity for the own id, null for an unknown one. */
+/** The first offset that is not shared with the history `replid`: Infinity for the current id, null for an unknown one. */
 export function sharedEnd(identity: Identity, replid: string): number | null {
   if (isSameId(replid, identity.replid)) return Infinity;
   return forksOf(identity).find((fork) => isSameId(fork.replid, replid))?.end ?? null;

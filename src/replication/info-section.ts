@@ -9,7 +9,7 @@ import type { ReplicaRole } from './replica/replica-role.js';
 import { lagSeconds } from './master/replicas.js';
 import type { Replication } from './replication.js';
 
-/** By these a sentinel recognizes a server whose last promotions and restarts it has missed. */
+/** INFO lists this many replication histories, by which a sentinel recognizes a server whose last promotions and restarts it has missed. */
 const MAX_SHOWN_HISTORIES = 8;
 const LONGEST_REASON = 400;
 

@@ -1,10 +1,10 @@
 /**
- * A full resynchronisation in which the stream travels beside the snapshot, so that the master need not keep the writes of
- * that time. Only servers of this kind know it. Pure: no network, no files.
+ * A full resynchronisation in which the replication stream is interleaved with the snapshot, so that the master need not buffer the writes
+ * of that time. Only Vedette servers support it. Pure: no network, no files.
  *
- * The replica announces a capability, and the master adds the same word to `+FULLRESYNC`. Parts follow, each with one byte
- * for its channel and four for its length. The parts of the payload make up the bytes of payload-framing.ts. After the part
- * `End` the connection carries the stream alone, as usual.
+ * The replica announces a capability, and the master adds the same word to `+FULLRESYNC`. Frames follow, each with one byte for its channel
+ * and four for its length. The payload frames make up the bytes of payload-framing.ts. After the frame `End` the connection carries the
+ * stream alone, as usual.
  */
 
 export const INTERLEAVING_CAPABILITY = 'interleaved-stream';
@@ -12,20 +12,20 @@ export const INTERLEAVING_CAPABILITY = 'interleaved-stream';
 export const enum Channel {
   Payload = 1,
   Stream = 2,
-  /** The payload is complete. This part has no bytes. */
+  /** The payload is complete. This frame has no body. */
   End = 3,
 }
 
 const HEADER_BYTES = 5;
 
-/** The bytes before a part. */
+/** The header of a frame: its channel and its length. */
 export function partHeader(channel: Channel, lengthBytes: number): Buffer {
   const header = Buffer.allocUnsafe(HEADER_BYTES);
   header.writeUInt32BE(lengthBytes, header.writeUInt8(channel));
   return header;
 }
 
-/** The buffers are valid only during the call. */
+/** Receives the bytes of each channel. The buffers are valid only during the call. */
 export interface ChannelSink {
   onPayload(bytes: Buffer): void;
   onStream(bytes: Buffer): void;
@@ -39,13 +39,13 @@ export class ChannelSplitter {
   private readonly header = Buffer.alloc(HEADER_BYTES);
   private headerBytes = 0;
   private channel = Channel.Payload;
-  /** The missing bytes of the present part. */
+  /** The bytes of the current frame that have not arrived yet. */
   private remainingBytes = 0;
   private isStopped = false;
 
   constructor(private readonly sink: ChannelSink) {}
 
-  /** Takes bytes from the master. The chunk may be reused when this method returns. */
+  /** Consumes bytes from the master. The chunk may be reused when this method returns. */
   push(chunk: Buffer): void {
     for (let at = 0; at < chunk.length && !this.isStopped;) {
       if (this.remainingBytes === 0) {

@@ -7,7 +7,7 @@ export function replicationMemory(
   history: History,
   translated: History | null,
   replicas: Replicas,
-  /** The backlog keeps these until the next write to the append-only log. */
+  /** The stream bytes that the backlog must keep until the next write to the AOF. */
   unrecordedBytes: number,
 ): ReplicationMemory {
   const { backlog } = history.stream;

@@ -1,7 +1,7 @@
 /**
- * Sentinels name the former master for a while after its demotion, so clients keep arriving there. Some libraries neither check
- * ROLE nor ask again while their connection is open. A replica therefore closes such a connection at its first write.
- * Clients that only read stay connected, because they may have chosen a replica.
+ * Sentinels name the former master for a while after its demotion, so clients keep arriving there. Some libraries neither check ROLE nor
+ * query the sentinels again while their connection is open. A replica therefore closes such a connection at its first write. Clients that
+ * only read stay connected, because they may have chosen a replica.
  */
 import type { Client } from '../engine/server/clients/client.js';
 import { GateRank, type Gate } from '../engine/server/dispatch/gates.js';
@@ -12,10 +12,10 @@ import type { Server } from '../engine/server/server.js';
 const CONNECT_MS = 2000;
 
 export class MisdirectedClients {
-  /** Clients that connected until this time may have been sent here for the master. */
+  /** Clients that connected until this time may have been told that this server is the master. */
   private connectedUntilMs = -Infinity;
   private wasMaster = false;
-  /** The client that has demoted this server knows its role. */
+  /** The client that has demoted this server. It knows the new role, and stays connected. */
   private demotingClientId = 0;
 
   constructor(private readonly server: Server) {}
@@ -32,7 +32,10 @@ export class MisdirectedClients {
       this.connectedUntilMs = this.server.steadyClock.nowMs() + CONNECT_MS;
   }
 
-  /** Its earlier answers are unknown. A durable master restarts as a replica, without a demotion. */
+  /**
+   * A new sentinel may have sent clients here, because its earlier replies are unknown. A durable master restarts as a replica, without a
+   * demotion.
+   */
   onSentinelFound(): void {
     if (this.wasMaster || this.isDurable) this.onSentinelSwitched();
   }

@@ -14,12 +14,12 @@ import { firstKeyIndexOf } from '../engine/server/dispatch/key-finding.js';
 import type { LimitedKind } from './master/replica-kind.js';
 
 export interface NewerCommand {
-  /** The name and the key, for the log. */
+  /** The command's name and key, for the log. */
   readonly description: string;
   readonly executedBy: readonly LimitedKind[];
 }
 
-/** Returns the kinds that execute a request; null if all do. */
+/** Returns the kinds of replica that can execute a request; null if all can. */
 type Rule = (request: Request) => readonly LimitedKind[] | null;
 
 const NONE: readonly LimitedKind[] = [];
@@ -28,7 +28,7 @@ const VALKEY: readonly LimitedKind[] = ['valkey9'];
 const BOTH: readonly LimitedKind[] = ['redis8', 'valkey9'];
 const EVERY_VALKEY: readonly LimitedKind[] = ['valkey8', 'valkey9'];
 
-/** Redis refuses a later expire time of a field. */
+/** Redis rejects a hash field's expire time beyond this. */
 const LATEST_FIELD_EXPIRY_MS = 2 ** 46 - 1;
 const LONGEST_SHOWN_KEY = 128;
 
@@ -57,7 +57,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   cluster: clusterRule,
 };
 
-/** A test compares them with the table of commands. */
+/** The commands that have a rule. A test compares them with the command table. */
 export const NAMES_WITH_RULES: readonly string[] = Object.keys(RULES);
 
 const KEY_INDEXES: ReadonlyMap<string, number | null> = new Map(
@@ -69,13 +69,13 @@ const KEY_INDEXES: ReadonlyMap<string, number | null> = new Map(
 const BIT_OPERATORS = ['and', 'or', 'xor', 'not'];
 const REDIS_CONDITIONS = ['ifne', 'ifdeq', 'ifdne'];
 const REDIS_STREAM_OPTIONS = ['keepref', 'delref', 'acked', 'idmp', 'idmpauto'];
-/** Each is followed by one word. `=` and `~` are followed by the threshold. */
+/** Each of these options is followed by one argument. `=` and `~` are followed by the threshold. */
 const TRIMMING_OPTIONS = ['maxlen', 'minid', 'limit'];
 
 const ZERO = 48;
 const CR = 13;
 const LOWER_CASE_BIT = 0x20;
-/** All names of the rules are shorter. */
+/** Every command that has a rule has a name shorter than this. */
 export const NAME_LENGTHS = 16;
 
 /** The rules by the first letter and the length of their names, so that most commands need not be parsed. */
@@ -98,7 +98,7 @@ export class NewerCommands {
     while (bytes[at] !== CR) nameLength = nameLength * 10 + bytes[at++] - ZERO;
     if (nameLength >= NAME_LENGTHS) return null;
     const candidates = CANDIDATES[(bytes[at + 2] | LOWER_CASE_BIT) * NAME_LENGTHS + nameLength];
-    // The most frequent write, SET without options, is known by that alone.
+    // The most frequent write, SET without options, is recognised by its name length and argument count alone.
     if (candidates === null || (hasThreeWords && nameLength === 'set'.length)) return null;
     const { request } = this;
     const found = request.locate(bytes, start, end) ? judge(request, candidates) : null;
@@ -150,7 +150,7 @@ function aggregateRule(request: Request): readonly LimitedKind[] | null {
   return null;
 }
 
-/** Only Valkey takes two conditions, and only Redis takes a condition after the fields. */
+/** Only Valkey accepts two conditions, and only Redis accepts a condition after the fields. */
 function fieldExpiryRule(request: Request): readonly LimitedKind[] {
   const fieldsAt = indexOf(request, 2, 'fields');
   if (!endsWithFields(request, fieldsAt, 1)) return REDIS;
@@ -171,7 +171,7 @@ function endsWithFields(request: Request, fieldsAt: number, wordsPerField: numbe
   return fieldsAt !== -1 && fieldsAt + 2 + request.integer(fieldsAt + 1) * wordsPerField === request.count;
 }
 
-/** The options of XADD and XTRIM end at the first word that is none of them. */
+/** The options of XADD and XTRIM end at the first argument that is not an option. */
 function trimmingRule(request: Request): readonly LimitedKind[] | null {
   for (let i = 2; i < request.count; i++) {
     if (isOneOf(request, i, REDIS_STREAM_OPTIONS)) return REDIS;
@@ -185,7 +185,7 @@ function payloadRule(request: Request, index: number): readonly LimitedKind[] | 
   if (request.count <= index || request.lengthOf(index) < FOOTER_BYTES) return null;
   const end = request.endOf(index);
   const version = request.buffer.readUInt16LE(end - FOOTER_BYTES);
-  // No handshake tells that a stock replica reads such a version.
+  // No handshake reveals whether a stock replica can read such an RDB version.
   if (isLaterVersion(version)) return NONE;
   const dialect = dialectOf(version);
   if (dialect === 'valkey') return VALKEY;
@@ -210,7 +210,7 @@ function isOneOf(request: Request, index: number, lowerCaseWords: readonly strin
   return false;
 }
 
-/** The position of the first such word from an index on, or -1. */
+/** The index of the first argument from `from` on that equals the keyword, or -1. */
 function indexOf(request: Request, from: number, lowerCaseWord: string): number {
   for (let i = from; i < request.count; i++) if (request.isWord(i, lowerCaseWord)) return i;
   return -1;

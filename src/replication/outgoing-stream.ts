@@ -18,7 +18,7 @@ import { StreamBarriers } from './stream-barriers.js';
 export const PING = Buffer.from('*1\r\n$4\r\nping\r\n', 'latin1');
 export const GETACK = Buffer.from('*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n', 'latin1');
 
-/** More than the heartbeats between two marks of an idle log. */
+/** An upper bound for the bytes of heartbeats between two position marks of an idle AOF. */
 const HEARTBEATS_BYTES = 8192;
 
 /** No database is selected, so SELECT must precede the next command. */
@@ -29,7 +29,7 @@ export class OutgoingStream implements PropagationSink {
   readonly barriers = new StreamBarriers();
   /** Called when the backlog was created, emptied or dropped. */
   onNewBacklog: () => void = () => undefined;
-  /** The offset after the last PING, request for acknowledgements or record of the group. */
+  /** The offset after the last PING, REPLCONF GETACK or membership record. */
   lastControlOffset: Offset = START;
   /** The offset after the last large command of this master. */
   lastLargeOffset: Offset = START;

@@ -29,7 +29,7 @@ export class PeriodicWork {
       this.lastSecondMs = nowMs;
       this.everySecond(nowMs);
     } else if (role?.link.hasAppliedMore === true) {
-      // Redis acknowledges once per second. More often, WAIT on a Redis master and a failover take less time.
+      // Redis acknowledges once per second. Acknowledging more often speeds up WAIT on a Redis master, and failovers.
       role.acknowledge();
     }
     if (role === null && this.replication.group.sendsHeartbeats) this.sendHeartbeat(nowMs);
@@ -52,7 +52,7 @@ export class PeriodicWork {
     this.freeUnusedBacklog(nowMs);
   }
 
-  /** Any bytes in the stream show the replicas that their master works. */
+  /** Sends a PING if the stream has been idle. Any other bytes in the stream also show the replicas that their master works. */
   private sendHeartbeat(nowMs: number): void {
     const { history } = this.replication;
     if (history.offset !== this.lastOffset) this.lastPingMs = nowMs;
@@ -75,7 +75,7 @@ export class PeriodicWork {
     const { history, replicas } = this.replication;
     const ttlSeconds = this.server.config.values['repl-backlog-ttl'];
     if (ttlSeconds <= 0 || history.stream.backlog === null) return;
-    // Without a backlog the log would lose its place in the group's history.
+    // Without a backlog the AOF would lose its position in the durable group's history.
     if (this.replication.group.needsPosition) return;
     if (replicas.emptyForMs(nowMs) <= ttlSeconds * SECOND_MS) return;
     this.replication.endBacklog();

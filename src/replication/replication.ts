@@ -1,5 +1,5 @@
 /**
- * Replication of one server: composes the parts of this folder, and registers commands and callbacks with the server.
+ * Replication of one server: composes the components of this directory, and registers commands and callbacks with the server.
  *
  * Clients, Sentinel and Cluster decide about the role; this class only carries out their decisions.
  */
@@ -59,7 +59,7 @@ import { TurnEndWork } from './turn-end-work.js';
 import type { AcknowledgedWrite } from '../engine/persistence/aof/watermark.js';
 import { Consistency } from './consistency/consistency.js';
 
-/** The parts of the server that replication works with. */
+/** The components of the server that replication works with. */
 export interface ReplicationParts {
   readonly server: Server;
   readonly persistence: Persistence;
@@ -67,7 +67,7 @@ export interface ReplicationParts {
   readonly onRoleChange?: (role: 'master' | 'replica') => void;
 }
 
-/** The greatest number that Redis's sentinels can read. */
+/** The worst `replica-priority` that Redis's sentinels can parse. */
 const LAST_RESORT_PRIORITY = 2 ** 31 - 1;
 
 export class Replication {
@@ -82,14 +82,14 @@ export class Replication {
   readonly waiters: AckWaiters;
   readonly failover: CoordinatedFailover;
   readonly groupHandOver: GroupHandOver;
-  /** How this server hands over before a shutdown. A cluster node sets its own way. */
+  /** How this server switches over before a shutdown. A cluster node sets its own strategy. */
   handOverWay: HandOverWay;
   /** Set by a cluster node. */
   clusterNode: ClusterNode | null = null;
   readonly sync: SyncService;
   readonly turnEnd: TurnEndWork;
   readonly group: DurableGroup;
-  /** Replies of a durable group's master wait for it. */
+  /** Holds the replies of a durable group's master until a quorum has the writes. */
   readonly acknowledged: AcknowledgedStream;
   readonly backpressure: Backpressure;
   readonly consistency: Consistency;
@@ -157,7 +157,7 @@ export class Replication {
     this.backpressure = new Backpressure(server, this.history.stream, this.replicas, this.acknowledged);
     this.waiters = new AckWaiters(server, this.replicas, persistence.aof, () => turnEnd.requestAcks());
     server.divergenceListeners.push(() => {
-      // The writes of a replica's own clients are not in its stream.
+      // On a replica, the writes of its local clients are not in its stream anyway.
       if (this.role !== null) return;
       this.history.changeId();
       this.replicas.disconnectAll();
@@ -261,7 +261,10 @@ export class Replication {
     return this.ownRole.dataAgeMs;
   }
 
-  /** `ShardPosition.writesEnd`, in the oldest history that has the last write. @param maxHistories the number that the position lists */
+  /**
+   * `ShardPosition.writesEnd`, in the oldest history that has the last write.
+   * @param maxHistories the number of histories that the position lists
+   */
   writesEnd(maxHistories: number): HistoryEnd | null {
     const { history, acknowledged } = this;
     // Inside a transaction the dataset has writes that are not in the stream yet.
@@ -293,13 +296,15 @@ export class Replication {
   /** A record about a slot move, from the master's stream (`isLive`) or from the log. The cluster sets this function. */
   onSlotRecord: (record: string, isLive: boolean) => void = () => undefined;
 
-  /** The same for a record about sessions, which is the last argument of `REPLCONF CAPA`. */
+  /**
+   * Handles a record about sessions, which is the last argument of `REPLCONF CAPA`, from the master's stream (`isLive`) or from the AOF.
+   */
   onSessionRecord: (request: Request, isLive: boolean) => void = () => undefined;
 
-  /** The same for a record of `vedette migrate`. */
+  /** Handles a record of `vedette migrate`, from the master's stream (`isLive`) or from the AOF. */
   onMigrationRecord: (request: Request, isLive: boolean) => void = () => undefined;
 
-  /** The same for a record about kept messages. These are only in the stream. */
+  /** Handles a record about the pub/sub messages that are retained for proxies. These records are only in the stream. */
   onMessageRecord: (request: Request) => void = () => undefined;
 
   /** FAILOVER. The caller has checked the options. */
@@ -337,7 +342,7 @@ export class Replication {
     this.group.close();
   }
 
-  /** As {@link ServerRole.takeGroupPlace}. */
+  /** As {@link ServerRole.adoptGroupPosition}. */
   takeGroupPlace(): void {
     this.ownRole.takeGroupPlace();
   }
@@ -373,14 +378,14 @@ export class Replication {
       offset: () => this.processedOffset,
       acknowledgedOffset: () => this.acknowledged.reachedOffset,
       isOutvoted: () => this.consistency.isOutvoted,
-      // After a restart the history tells exactly what a lost dataset has left, and no other copy may have as much.
+      // After a restart the history position shows exactly what is left of a lost dataset, and no other server may have as much.
       priority: () =>
         this.datasetDefect === null || (this.datasetDefect === 'lost' && !this.group.isDiscarded)
           ? this.group.configuredPriority
           : 0,
       reconnect: () => {
-        // A snapshot that is being received is not interrupted. The group checks the master after it. A new master that
-        // this server hands over to asks on another connection than the one on which this server waits for it.
+        // A snapshot transfer is not interrupted; the group checks the master after it. Nor is a switchover, whose new master polls on
+        // another connection than the one on which this server waits for it.
         if (this.role?.progress !== null || this.failover.isHandingOver) return;
         const { link } = this.role;
         link.reconnect();
@@ -409,7 +414,7 @@ export class Replication {
       onMaster: () => this.acknowledged.update(),
       onReplaced: () => this.acknowledged.stop(),
       onChange: () => {
-        // In a planned failover reads wait from this moment on, not only from the end of the turn.
+        // In a switchover, reads are paused from now on, not only from the end of the turn.
         if (this.role === null && !this.group.isLeading) server.pause.extendToReads('failover');
         turnEnd.noteProgress();
       },
@@ -456,11 +461,11 @@ export class Replication {
       follow: (target) => this.follow(target),
       promote: () => {
         this.promote();
-        // CONFIG REWRITE may have saved the role of a replica during the aborted hand-over.
+        // CONFIG REWRITE may have saved the role of a replica during the aborted switchover.
         saveRole(server);
       },
       whenAnnounced: (master, then) => {
-        // The members of a durable group tell the sentinels themselves.
+        // The members of a durable group notify the sentinels themselves.
         if (this.group.isEnabled) server.pause.letStreamPass();
         else announceChange(server.pubsub);
         const holdsClients = this.group.isEnabled || server.shutdown.isInProgress;

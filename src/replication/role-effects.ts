@@ -1,6 +1,6 @@
 /**
- * The effects of the role on the rest of the server: which commands are refused, who deletes expired keys, and whether the
- * server's own writes are in its stream.
+ * The effects of the role on the rest of the server: which commands are rejected, who deletes expired keys, and whether local writes go
+ * into the replication stream.
  */
 import type { Aof } from '../engine/persistence/aof/aof.js';
 import type { Gate } from '../engine/server/dispatch/gates.js';
@@ -61,7 +61,7 @@ export class RoleEffects {
     this.localExpiry.tick();
   }
 
-  /** Writes are in the stream if somebody may need it: a replica or the append-only log. A replica passes on its master's. */
+  /** Feeds writes into the replication stream only if a replica or the AOF may need it. A replica forwards its master's stream instead. */
   updateSink(): void {
     const { propagation, role } = this.server;
     const { stream } = this.history;
@@ -74,7 +74,7 @@ export class RoleEffects {
   unblockClients(): void {
     const { server } = this;
     for (const client of [...server.clients.all()]) {
-      // A candidate that waits for the answer of this server still gets it, and a shutdown goes on.
+      // A candidate that waits for this server's vote still gets it, and a shutdown goes on.
       const name = client.command?.name;
       if (client.blocked === null || name === 'replconf' || name === 'shutdown') continue;
       server.blocking.unblock(client, UNBLOCKED);

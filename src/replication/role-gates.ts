@@ -31,14 +31,14 @@ export function redirectGate(server: Server): Gate {
       const reads = command.isReadOnly || queued?.commands.some(({ isReadOnly }) => isReadOnly) === true;
       const needsMaster = writesKeys(client, command) || (reads && !client.isReadOnlyMode);
       if (master === null || isInCluster || !needsMaster) return null;
-      // Without its transaction EXEC gets this error itself instead of EXECABORT.
+      // Discard the transaction, so that EXEC gets this error itself instead of EXECABORT.
       if (queued !== null) server.discardTransaction(client);
       return `REDIRECT ${master.host}:${master.port}`;
     },
   };
 }
 
-/** `replica-read-only` */
+/** The gate of `replica-read-only`, which rejects writes. */
 export function readOnlyGate(config: ServerConfig): Gate {
   return {
     rank: GateRank.ReadOnlyReplica,

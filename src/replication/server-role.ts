@@ -27,9 +27,9 @@ import { RoleEffects } from './role-effects.js';
 import type { TranslatedHistory } from './translated-history.js';
 
 /**
- * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a
- * snapshot of the master that is not complete yet, or has applied a part of a transaction and stopped. `reloaded`: after that
- * it has the dataset of its own log.
+ * `synchronised`: a replica's dataset is now that of its master. `given-up`: the replica has discarded its dataset for a snapshot of the
+ * master that is not complete yet, or has applied a part of a transaction and stopped. `reloaded`: after `given-up`, the replica has
+ * reloaded the dataset from its local AOF.
  */
 export type DatasetEvent = 'synchronised' | 'given-up' | 'reloaded';
 
@@ -40,8 +40,8 @@ export type DatasetEvent = 'synchronised' | 'given-up' | 'reloaded';
 export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
 
 /**
- * If another server has become master in the meantime, a restarted master is told so within this time, by Redis Sentinel
- * too. Until then it deletes no expired keys on its own, because it could not resume the stream of the new master then.
+ * If another server has become master in the meantime, a restarted master learns of it within this time, from Redis Sentinel too. Until
+ * then it deletes no expired keys by itself, because it could not resume the new master's stream afterwards.
  */
 const RETURN_LIMIT_MS = 10_000;
 
@@ -49,7 +49,7 @@ const RETURN_LIMIT_MS = 10_000;
 export interface ClusterNode extends ShardFacts {
   readonly id: () => string;
   readonly judgeMaster: (id: string) => MasterIdentity;
-  /** The results of a shard's own election, which change the node's role in the cluster too. */
+  /** Apply the result of a shard's own election, which changes the node's role in the cluster too. */
   readonly follow: (leader: FailoverTarget) => void;
   readonly promote: () => void;
 }
@@ -76,7 +76,7 @@ export class ServerRole {
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
   private isPartlyApplied = false;
-  /** A forced promotion waits for the dataset that the log has. */
+  /** A forced promotion is waiting until the dataset is reloaded from the AOF. */
   private awaitsPromotion = false;
 
   constructor(private readonly context: ServerRoleContext) {
@@ -100,7 +100,7 @@ export class ServerRole {
     return this.replicaRole;
   }
 
-  /** Null for a master, and for a replica whose dataset is whole, although it may be old. */
+  /** Why this replica must not be promoted. Null for a master, and for a replica whose dataset is intact, although it may be stale. */
   get datasetDefect(): DatasetDefect | null {
     const { persistenceStatus, keyspace } = this.context.server;
     if (persistenceStatus.isDatasetLost) return 'lost';
@@ -117,7 +117,7 @@ export class ServerRole {
     const { replid } = history.identity;
     const { offset } = history;
     const group = this.context.group();
-    // A new member begins its log with its first snapshot, before it takes the record.
+    // A new member starts its AOF with its first snapshot, before it adopts the membership record.
     const term = group.record !== null || (group.isEnabled && group.isDiscarded) ? history.term : undefined;
     if (replicaRole === null) {
       if (history.stream.backlog === null) return null;
@@ -131,8 +131,8 @@ export class ServerRole {
   }
 
   /**
-   * The position of a dataset that has a durable group's history up to a place, and perhaps further writes. Files without it would
-   * count as the shortest history. Its id is new, so no server resumes from it. Null for any other dataset.
+   * The position of a dataset that has a durable group's history up to some offset, and perhaps further writes. Files without a position
+   * would count as the shortest history. The replication id is new, so no server resumes from it. Null for any other dataset.
    */
   divergedPosition(): StreamPosition | null {
     const group = this.context.group();
@@ -200,8 +200,8 @@ export class ServerRole {
   }
 
   /**
-   * Gives a position to a replica whose log has ended after its last mark, so that a candidate can copy it. No other dataset is like this
-   * one, so the history gets a new id, from which no other server resumes.
+   * Gives a position to a replica whose AOF has ended after its last position mark, so that a candidate can catch up from it. No other
+   * dataset is like this one, so the history gets a new id, from which no other server resumes.
    */
   takeGroupPlace(): void {
     const { history, server, group } = this.context;
@@ -221,7 +221,7 @@ export class ServerRole {
     this.rewind.onAttemptFailed();
     this.awaitsPromotion = this.rewind.hidesDataset;
     if (this.awaitsPromotion) return;
-    // A master has no position until it leads. If it stops before, its log must still reach the place that it claims.
+    // A master has no position until it leads. If it stops before that, its AOF must still reach the position in its durability claim.
     if (group().isEnabled) persistence.aof.mark();
     // After a restart there is no backlog yet. With one, a member that has the same offset needs no snapshot.
     if ((group().isEnabled || persistence.aof.isOpen) && this.replicaRole.currentResumePoint !== null)
@@ -295,7 +295,7 @@ export class ServerRole {
     return position;
   }
 
-  /** Notes the first change of the dataset that this master has loaded. */
+  /** Watches for the first change of the dataset that this master has loaded. */
   private watchLoadedDataset(): void {
     const { history, server } = this.context;
     const { propagation } = server;
@@ -312,14 +312,17 @@ export class ServerRole {
     propagation.addSink(watch);
   }
 
-  /** The log is closed without the part, so a restart loads the dataset from before the transaction and its position. */
+  /**
+   * A transaction was only partly applied. The AOF is closed without that part, so a restart loads the dataset and position from before the
+   * transaction.
+   */
   private notePartlyApplied(): void {
     this.isPartlyApplied = true;
     this.context.persistence.aof.suspend();
     this.detachReplicas();
   }
 
-  /** The present dataset counts as whole from now on. */
+  /** The current dataset is considered intact from now on. */
   private acceptDataset(): void {
     this.isPartlyApplied = false;
     this.context.guard.onDatasetAccepted();
@@ -401,7 +404,10 @@ export class ServerRole {
   }
 }
 
-/** Sentinels publish a message every two seconds, also on a master that they are about to make a replica. */
+/**
+ * Whether the command is PUBLISH or SPUBLISH. Sentinels publish a message every two seconds, also on a master that they are about to
+ * demote.
+ */
 function isMessage(bytes: Buffer, start: number, end: number): boolean {
   const request = new Request();
   return request.locate(bytes, start, end) && (request.isWord(0, 'publish') || request.isWord(0, 'spublish'));

@@ -1,5 +1,5 @@
 /**
- * The places in a stream that some kinds of replicas cannot pass, because they cannot execute the command there
+ * Barriers: the offsets in the replication stream that some kinds of replicas cannot pass, because they cannot execute the command there
  * (newer-commands.ts). Such a replica is disconnected before it gets the command, and needs a snapshot from after it.
  */
 import { Request } from '../base/resp/request.js';
@@ -32,8 +32,9 @@ export class StreamBarriers {
   }
 
   /**
-   * Examines commands from the disk, which an earlier process may have added to the stream. Returns their first barrier for a kind.
-   * @param offset that before their first byte
+   * Examines commands from the disk, which an earlier process may have added to the stream. Returns their first barrier for a kind of
+   * replica.
+   * @param offset the offset before their first byte
    */
   examineEarlier(kind: ReplicaKind, bytes: Buffer, offset: number): Barrier | null {
     if (kind === 'any') return null;
@@ -61,7 +62,7 @@ export class StreamBarriers {
     return this.last.has(kind);
   }
 
-  /** The stream begins anew. */
+  /** Forgets all barriers, because the stream restarts. */
   clear(): void {
     this.last.clear();
   }

@@ -1,15 +1,15 @@
 /** The records that travel in the stream as `REPLCONF CAPA text`, which stock servers ignore. */
 import type { Request } from '../base/resp/request.js';
 
-/** Begins a capability that is a record about a slot move. */
+/** The prefix of a record about a slot move. */
 export const SLOT_RECORD_PREFIX = 'slot-move ';
-/** Begins a capability that is a record about the sessions of proxies. */
+/** The prefix of a record about the sessions of proxies. */
 export const SESSION_RECORD_PREFIX = 'session ';
-/** Begins a capability that is a record about the messages which are kept for proxies. */
+/** The prefix of a record about the pub/sub messages that are retained for proxies. */
 export const MESSAGE_RECORD_PREFIX = 'message ';
-/** Begins the record that tells the place of those messages. Without a place it makes a replica drop them. */
+/** The prefix of the record that gives the position of the retained messages. Without a position it makes a replica drop them. */
 export const MESSAGE_BACKLOG_RECORD = `${MESSAGE_RECORD_PREFIX}backlog`;
-/** Begins a capability that changes the record of `vedette migrate`. */
+/** The prefix of a record that changes the state of `vedette migrate`. */
 export const MIGRATION_RECORD_PREFIX = 'migration ';
 
 export function isRecord(request: Request, prefix: string): boolean {

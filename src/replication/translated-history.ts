@@ -20,7 +20,7 @@ export class TranslatedHistory {
     private readonly onAppend: () => void,
   ) {}
 
-  /** Null while no replica needs it. */
+  /** The history of the translated stream; null while no replica needs it. */
   get history(): History | null {
     return this.current;
   }
@@ -48,7 +48,10 @@ export class TranslatedHistory {
     return { replid: identity.replid, offset, streamDatabase: stream.selectedDatabase };
   }
 
-  /** Sends a PING to its replicas, because those of the master are not in this stream. Ends the stream if it has none. */
+  /**
+   * Sends a PING to the replicas of the translated stream, which lacks the master's PINGs. Ends the stream if it has had no replicas for
+   * `repl-backlog-ttl`.
+   */
   keepAlive(nowMs: number): void {
     const { current } = this;
     if (current === null) return;

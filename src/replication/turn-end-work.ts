@@ -1,8 +1,8 @@
 /**
- * Replication's work at the end of a turn of the event loop, before the server writes the clients' replies: it sends new
- * bytes of the stream to the replicas, asks them for acknowledgements, and replies to clients that wait for these.
+ * Replication's work at the end of a turn of the event loop, before the server writes the clients' replies: it sends new bytes of the
+ * stream to the replicas, requests their acknowledgements, and replies to clients that wait for these.
  *
- * Each method notes one kind of work, which is then done once per turn.
+ * Each method flags one kind of work, which is then done once per turn.
  */
 import type { Server } from '../engine/server/server.js';
 import type { Replication } from './replication.js';
@@ -64,7 +64,7 @@ export class TurnEndWork {
       this.needsAcks = false;
       if (replicas.count > 0) history.stream.appendAckRequest();
     }
-    // A replica that counts from now on may confirm replies in this turn, and a new record is written in it.
+    // A replica that has just joined the write quorum may confirm replies in this turn, and a new membership record is written in it.
     if (this.hasProgress) replication.group.onProgress();
     acknowledged.appendRequest(this.hasNewStreamBytes);
     replicas.disconnectAnswered();
@@ -73,7 +73,7 @@ export class TurnEndWork {
       this.hasNewStreamBytes = false;
       replication.batches.feed(acknowledged.lateReplyMs);
     }
-    // The clients of a durable group's master wait for this.
+    // A replica of a durable group acknowledges now, because its master's clients wait for that.
     if (role === null || !acknowledged.group.isEnabled) return;
     replication.group.onApplied(history.offset);
     role.acknowledgeProgress(server.heldReplies.awaitsLog && !this.isAckRequested);

@@ -1,6 +1,6 @@
 /**
  * Confirms the address of a master that a hello names and this sentinel does not know, because the sentinel would log in there with
- * `auth-pass`. Only replies on the sentinel's own connections count: the INFO of a known server, or the word of a trusted sentinel.
+ * `auth-pass`. Only replies on this sentinel's own connections count: the INFO of a known server, or the reply of a trusted sentinel.
  */
 import { isNumericAddress } from '../base/platform/numeric-address.js';
 import { NOTHING } from './configuration/persistent-state.js';
@@ -17,7 +17,7 @@ import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import type { Sentinel } from './sentinel.js';
 
-/** A sentinel of the configuration file is believed when all servers have been silent for this long. */
+/** A sentinel that is known only from the configuration file is trusted when all servers have been silent for this long. */
 const SILENCE_MS = 2000;
 const LOG_GAP_MS = 60_000;
 
@@ -33,7 +33,7 @@ export class AddressChecks {
 
   /**
    * Calls back, perhaps more than once, with the address to use. An unconfirmed hello is ignored; its sender repeats it.
-   * @param named resolved
+   * @param named the master's address in the hello, already resolved
    */
   confirm(
     master: MonitoredMaster,
@@ -53,7 +53,10 @@ export class AddressChecks {
     });
   }
 
-  /** The owner of a name that only a hello has could later point it at another machine. */
+  /**
+   * Chooses between the hello's address and the confirmed one. A host name that only a hello has is unsafe, because its owner could later
+   * point it at another machine.
+   */
   #choose(master: MonitoredMaster, named: InstanceAddress, confirmed: InstanceAddress): InstanceAddress {
     const isSafe =
       master.settings.authPass === '' ||
@@ -85,14 +88,17 @@ export class AddressChecks {
     }
   }
 
-  /** While a server answers, a sentinel of the configuration file is not needed: it would have told that server to follow the new master. */
+  /**
+   * Calls back if the peer is trusted. One that is known only from the configuration file is not needed while a server responds, because it
+   * would have pointed that server at the new master.
+   */
   #ifTrusted({ master, trust, isDoubtful }: Peer, then: () => void): void {
     const { servers, settings } = master;
     if (settings.authPass === '' || trust === 'verified') return then();
     if (isDoubtful) return;
     const nowMs = this.sentinel.nowMs();
     if (servers.every(({ link }) => link.suspicion.isOverdue(nowMs, SILENCE_MS))) then();
-    // The sentinel has passed the check of senders before the restart, if the servers permit that check.
+    // The peer passed the sender check before this sentinel's restart, provided that the servers permit that check.
     else this.sentinel.senderChecks.ifPossible(master, then);
   }
 

@@ -14,9 +14,9 @@ export type MistakesContext = Pick<
   'announcedPort' | 'log' | 'myId' | 'nowMs' | 'options' | 'periods' | 'processId'
 >;
 
-/** Hellos are not authenticated, so they may name any number of addresses. */
+/** A limit is needed because hellos are not authenticated, and may name any number of addresses. */
 const MOST_ENTRIES = 100;
-/** Sentinels publish a hello at least every six seconds. */
+/** How long a sentinel with a duplicate id is remembered. Sentinels publish a hello at least every six seconds. */
 const DUPLICATE_MEMORY_MS = 15_000;
 
 interface Duplicate {
@@ -49,7 +49,7 @@ export class ConfigurationMistakes {
     return this.#announcedHosts.has(host);
   }
 
-  /** Takes a hello with this sentinel's id. */
+  /** Checks a hello that has this sentinel's id, to detect another sentinel with the same id. */
   checkHello({ host, port }: Hello): void {
     const { announcedPort, periods, myId } = this.sentinel;
     if (port === announcedPort && this.#announcedHosts.has(host)) return;
@@ -73,7 +73,7 @@ export class ConfigurationMistakes {
       );
   }
 
-  /** Called when a peer has told which process it is. */
+  /** Called when a peer has reported which process it is. Warns if that is this sentinel itself. */
   checkPeer({ process, address, master }: Peer): void {
     if (process?.id !== this.sentinel.processId) return;
     this.#warn(
@@ -85,7 +85,7 @@ export class ConfigurationMistakes {
     );
   }
 
-  /** Called with each INFO of a master. One with known replicas has been a master, and was only demoted. */
+  /** Called with each INFO of a master. A master with known replicas is skipped, because it has been a master and was only demoted. */
   checkMaster({ name, address, replicas }: MonitoredMaster, { masterHost, masterPort }: InfoReport): void {
     if (masterHost === null || masterPort === null || replicas.size > 0) return;
     if (!isLoopback(address) || leadsToOwnMachine(masterHost)) return;
@@ -107,7 +107,7 @@ export class ConfigurationMistakes {
       );
   }
 
-  /** False if an order to follow the master would break the replica's link, or would replace a working address by a doubtful one. */
+  /** False if REPLICAOF to the master would break the replica's link, or would replace a working address by a doubtful one. */
   mayCorrect(replica: Replica): boolean {
     const { master } = replica;
     if (!isLoopback(master.address)) return true;

@@ -1,9 +1,9 @@
 /**
- * Publishes the events of a sentinel: to the log, the subscribers of the event's channel, listeners in this process, and
- * the master's notification script.
+ * Publishes the events of a sentinel: to the log, the subscribers of the event's channel, listeners in this process, and the master's
+ * notification script.
  *
- * Subscribers and scripts receive an event when its content is on disk. Later events wait behind it, so the order stays. The
- * log and the listeners for steps of a failover get each event at once, because they do not leave this machine.
+ * Subscribers and scripts receive an event when its content is on disk. Later events wait behind it, so the order stays. The log and the
+ * listeners for steps of a failover get each event immediately, because they do not leave this machine.
  */
 import { EventEmitter } from 'eventemitter3';
 import { logFieldsOf, type FailoverEvent, type FailoverOccurrence } from '../failover/events.js';
@@ -39,7 +39,7 @@ export interface PublisherParts {
   readonly pubsub: PubSub;
   readonly ledger: Pick<VoteLedger, 'currentEpoch'>;
   readonly myId: () => NodeId;
-  /** Calls back when what a message tells others is on disk. */
+  /** Calls back when the state that a message discloses is on disk. */
   readonly whenOnDisk: (discloses: Disclosure, deliver: () => void) => void;
   /** Runs the master's notification script for a published event of level warning. */
   readonly notifyScript: (masterName: string, channel: string, payload: string) => void;

@@ -224,7 +224,7 @@ export function masterOf(event: Occurrence): string | null {
 
 type WithoutEpoch<Event> = Event extends unknown ? (Epoch extends Event[keyof Event] ? never : Event) : never;
 
-/** The part of this sentinel's persistent state that the message of an event tells. */
+/** The part of this sentinel's persistent state that an event's message discloses, and that must be on disk first. */
 export function disclosureOf(event: Occurrence, currentEpoch: Epoch): Disclosure {
   switch (event.kind) {
     case 'epoch-advanced':
@@ -246,7 +246,7 @@ export function disclosureOf(event: Occurrence, currentEpoch: Epoch): Disclosure
   }
 }
 
-/** Why no failover begins, in words. */
+/** Explains to the operator why no failover starts. */
 export function describeHold(reason: HoldReason): string {
   switch (reason.cause) {
     case 'no-quorum': {
@@ -265,7 +265,7 @@ export function describeHold(reason: HoldReason): string {
   }
 }
 
-/** Why a failover ended without a new master, in words. */
+/** Explains to the operator why a failover ended without a new master. */
 export function describeAbort(reason: AbortReason): string {
   switch (reason.cause) {
     case 'not-elected': {
@@ -291,7 +291,7 @@ export function describeAbort(reason: AbortReason): string {
   }
 }
 
-/** The reason for each replica. */
+/** Lists why each replica is ineligible. */
 export function describeRefusals(refusals: readonly NamedRefusal[]): string {
   if (refusals.length === 0) return 'no replica is known';
   return refusals.map(({ replica, refusal }) => `${replica} ${describeRefusal(refusal)}`).join('; ');

@@ -16,7 +16,7 @@ import type { Sentinel } from './sentinel.js';
 /** The field in INFO's section `server` that marks a Vedette sentinel. */
 const EXTENDED_FIELD = 'vedette_version';
 
-/** The parts of the sentinel that the protocol uses. */
+/** The components of the sentinel that the extended protocol uses. */
 export type ExtendedProtocolContext = Pick<Sentinel, 'failovers' | 'mistakes' | 'myId'>;
 
 export class ExtendedProtocol {
@@ -24,7 +24,7 @@ export class ExtendedProtocol {
 
   constructor(private readonly sentinel: ExtendedProtocolContext) {}
 
-  /** Asks a peer which protocol it uses, and which process it is. */
+  /** Queries a peer for which protocol it uses, and which process it is. */
   identify(peer: Peer): void {
     peer.send('INFO', ['server'], NOTHING, (reply) => {
       const fields = infoFields(reply);

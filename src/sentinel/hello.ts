@@ -9,8 +9,8 @@ import { toNodeId, type NodeId } from '../failover/identity.js';
 import { parsePort } from './instances/address.js';
 
 /**
- * The message of a server in a durable group when it becomes master, or is about to stop being it, and of any
- * master that has handed over. It is published on the channel of hellos, and stock sentinels ignore it.
+ * The message that a server of a durable group publishes when it becomes master or is about to stop being it, as does any master after a
+ * switchover. It is published on the hello channel, and stock sentinels ignore it.
  */
 export const GROUP_CHANGED = 'durable-group-changed';
 
@@ -27,7 +27,7 @@ export interface Hello {
 
 const FIELD_COUNT = 8;
 const LONGEST_HELLO_BYTES = 64 * 1024;
-/** A host or an id. It appears in events, whose readers split them at blanks. */
+/** A valid host or id. It has no spaces, because it appears in events, whose readers split them at spaces. */
 const NAME_FORM = /^[^\0- \x7f]{1,255}$/;
 
 export function formatHello(hello: Hello): string {

@@ -16,13 +16,13 @@ import type { Replica } from './instances/replica.js';
 import { serverHelloGapMs } from './periods.js';
 import type { Sentinel } from './sentinel.js';
 
-/** A probation lasts for so many periods of hellos. */
+/** A new peer's probation lasts for this many hello periods. */
 const PROBATION_HELLOS = 3;
-/** For each master. Every peer costs a connection and a line in the configuration file. */
+/** The limit of unverified peers for each master. Every peer costs a connection and a line in the configuration file. */
 const MAX_UNVERIFIED_PEERS = 256;
 const LOG_GAP_MS = 60_000;
 
-/** The parts of the sentinel that hellos use. */
+/** The components of the sentinel that the hello exchange uses. */
 export type HelloContext = Pick<
   Sentinel,
   | 'addPeer'
@@ -85,7 +85,10 @@ export class Hellos {
     return serverHelloGapMs(this.sentinel.periods, this.sentinel.masters.size);
   }
 
-  /** Sends hellos at once, because the configuration changed. With many masters the direct ones are enough, if they reach all. */
+  /**
+   * Sends hellos immediately, because the configuration changed. With many masters only the direct hellos to peers are sent, if they reach
+   * all peers.
+   */
   sendNow(master: MonitoredMaster): void {
     const peers = [...master.peers.values()];
     const isSparing = this.#serverGapMs > this.sentinel.periods.publishMs;
@@ -116,7 +119,7 @@ export class Hellos {
     instance.send('PUBLISH', [HELLO_CHANNEL, hello], discloses, null);
   }
 
-  /** Takes a hello. Malformed ones are ignored. */
+  /** Handles a received hello. Malformed ones are ignored. */
   take(payload: string, source: HelloSource): void {
     const hello = parseHello(payload);
     if (hello === null) {
@@ -162,7 +165,8 @@ export class Hellos {
   #admit(master: MonitoredMaster, hello: Hello, sender: InstanceAddress, source: HelloSource): void {
     const { peerLogins, senderChecks } = this.sentinel;
     const admit = (shown: PeerTrust): void => {
-      // The servers show no port, and clients send their password to the sentinels that are listed.
+      // On a password-protected sentinel the servers' evidence is not enough: it shows no port, and clients send their password to the
+      // sentinels that are listed.
       const trust = peerLogins.isProtected ? 'unverified' : shown;
       const before = master.peers.get(hello.runId);
       if (before === undefined && trust !== 'verified' && !this.#hasRoomFor(master, sender))
@@ -197,7 +201,7 @@ export class Hellos {
     if (peer.isDoubtful !== wasDoubtful) this.sentinel.store.save();
   }
 
-  /** A sender at the address of a peer replaces that peer. */
+  /** Whether another unverified peer may be added. A sender at the address of a peer replaces that peer, and needs no room. */
   #hasRoomFor(master: MonitoredMaster, sender: InstanceAddress): boolean {
     const others = [...master.peers.values()].filter(
       ({ trust, address }) => trust !== 'verified' && !sameAddress(address, sender),
@@ -205,7 +209,10 @@ export class Hellos {
     return others.length < MAX_UNVERIFIED_PEERS;
   }
 
-  /** A replica that catches up repeats old hellos. One from this sentinel's own address would make it count its vote twice. */
+  /**
+   * Whether the hello is from an earlier sentinel at this one's address. A replica that catches up repeats old hellos, and such a one would
+   * make this sentinel count its vote twice.
+   */
   #isFromPredecessor({ host, port }: Hello): boolean {
     return host === this.sentinel.options.announceIp && port === this.sentinel.announcedPort;
   }
@@ -328,7 +335,8 @@ export class Hellos {
       this.sentinel.masterSwitcher.switchTo(master, address, follow);
       return;
     }
-    // With an outdated IP address, this sentinel's own name may be that of another server than the epoch has.
+    // Adopt the hello's host name, because with an outdated IP address this sentinel's name for the master may belong to another server
+    // than the epoch's.
     if (!isNumericAddress(master.address.host) && !isNumericAddress(address.host)) {
       master.address = address;
       master.link.target.rename(address.host);
@@ -369,7 +377,7 @@ export class Hellos {
   }
 }
 
-/** At a loopback address the sentinels of other machines would find themselves instead of this one. */
+/** The host that this sentinel announces. It avoids a loopback address, at which the sentinels of other machines would find themselves. */
 function ownHost({ link: { localAddress } }: WatchedInstance, master: MonitoredMaster): string {
   if (!isLoopbackHost(localAddress)) return localAddress;
   return (

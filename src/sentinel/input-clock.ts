@@ -21,7 +21,7 @@ export class InputClock {
     this.platform.timers.endOfTurn(() => (this.#readMs = nowMs));
   }
 
-  /** The time for an alarm. Work that waits for this clock stays due while it is behind, and must not run without a pause. */
+  /** The time to set an alarm to. Work that waits for this clock stays due while the clock is behind, and must not run in a busy loop. */
   postpone(dueMs: number | null): number | null {
     const nowMs = this.platform.clock.monotonicMs();
     return dueMs === null || this.limit(nowMs) === nowMs ? dueMs : Math.max(dueMs, nowMs + 1);

@@ -1,11 +1,11 @@
 /**
  * Runs the work for each instance when it is due or when something has happened.
  *
- * Each instance has one alarm at the earliest time at which it needs work, so nothing is polled. Events lead to the same
- * work by {@link InstanceScheduler.soon}.
+ * Each instance has one alarm at the earliest time at which it needs work, so nothing is polled. Events lead to the same work by
+ * {@link InstanceScheduler.runSoon}.
  *
- * With many instances the alarms get only a short time in each turn of the event loop. A failover needs a dozen turns for its
- * writes and messages, and would take many seconds if each turn also served all PINGs and reconnections.
+ * With many instances the alarms get only a short time in each turn of the event loop. A failover needs a dozen turns for its writes and
+ * messages, and would take many seconds if each turn also served all PINGs and reconnections.
  */
 import type { Platform } from '../base/platform/platform.js';
 import { Alarm } from '../base/platform/alarm.js';
@@ -17,7 +17,7 @@ export function earlier(a: number | null, b: number | null): number | null {
   return b === null || a < b ? a : b;
 }
 
-/** Up to this number of instances all their work together is short. */
+/** Up to this number of instances, all their work together is short enough to run without a time budget. */
 const FEW_INSTANCES = 100;
 const ALARM_TIME_PER_TURN_MS = 5;
 
@@ -77,7 +77,7 @@ export class InstanceScheduler<Scheduled extends Instance> {
     for (const instance of this.#alarms.keys()) this.soon(instance);
   }
 
-  /** Runs the instance's work at once. */
+  /** Runs the instance's work immediately. */
   now(instance: Scheduled): void {
     if (!this.#alarms.has(instance)) return;
     this.runDue(instance);

@@ -1,7 +1,7 @@
 /**
- * Forgets replicas and sentinels that are gone (`forget-after-milliseconds`), as SENTINEL RESET does, but only those.
+ * Forgets replicas and sentinels that are gone (`forget-after-milliseconds`), like a SENTINEL RESET of only those.
  *
- * Nobody is forgotten while the master is suspected or replaced, because then every replica and every vote may be needed.
+ * No instance is forgotten while the master is suspected or being replaced, because then every replica and every vote may be needed.
  */
 import { countLeftOver } from '../failover/lost-sentinels.js';
 import { isNumericAddress } from '../base/platform/numeric-address.js';
@@ -33,14 +33,14 @@ interface Alias {
 }
 
 export class LostInstances {
-  /** By host and port. */
+  /** The aliases of each master's group, by host and port. */
   private readonly aliases = new WeakMap<MonitoredMaster, Map<string, Alias>>();
 
   constructor(private readonly sentinel: LostInstancesContext) {}
 
   /**
-   * Forgets the instance if its time is over. Returns whether it did. It needs no alarm, because the link to a silent
-   * instance tries to connect at least once a second.
+   * Forgets the instance if it has been down for `forget-after-milliseconds`. Returns whether it did. It needs no alarm, because the link
+   * to a silent instance tries to connect at least once a second.
    */
   runDue(instance: WatchedInstance, nowMs: number): boolean {
     if (instance.role === 'master' || instance.suspectedSinceMs === null) return false;
@@ -54,8 +54,8 @@ export class LostInstances {
   }
 
   /**
-   * Forgets replicas that turn out to be another name of the master or of a listed replica. After a promotion the sentinel
-   * would order that server to follow itself. A name whose look-up fails is kept, because its address may be outdated.
+   * Forgets replicas that turn out to be another name of the master or of a listed replica. After a promotion the sentinel would tell that
+   * server to follow itself. A name whose look-up fails is kept, because its address may be outdated.
    */
   forgetAliases(master: MonitoredMaster): void {
     if (master.failoverInProgress) return;
@@ -77,7 +77,7 @@ export class LostInstances {
     }
   }
 
-  /** The sentinel takes this address for that of a known server. */
+  /** Records that the sentinel considers this address an alias of a known server. */
   noteAlias(master: MonitoredMaster, address: InstanceAddress, known: InstanceAddress): void {
     if (isNumericAddress(address.host) || address.host === known.host) return;
     const aliases = this.aliases.get(master) ?? new Map<string, Alias>();
@@ -92,8 +92,8 @@ export class LostInstances {
   }
 
   /**
-   * When machines exchange their addresses, a stale name makes two servers look like one, and any name of the group may be that one.
-   * So all of them are looked up again while there is a recent alias. It becomes a replica if it has an address of its own then.
+   * When machines exchange their addresses, a stale name makes two servers look like one, and any name of the group may be the stale one.
+   * So all of them are looked up again while there is a recent alias. The alias becomes a replica if it then has a distinct address.
    */
   private checkAliases(master: MonitoredMaster): void {
     const { sentinel } = this;
@@ -130,8 +130,8 @@ export class LostInstances {
   }
 
   private isLeftOver(instance: Replica | Peer, master: MonitoredMaster): boolean {
-    // A replica that knows the present master finds it again. Any other server must be told when it comes back: a former master
-    // would go on as a master. And only this sentinel may have lost the connection to a replica that the master still has.
+    // A replica that knows the current master finds it again. Any other server must be reconfigured when it comes back: a former master
+    // would go on as a master. And a replica that the master still lists may be unreachable only for this sentinel.
     if (instance.role === 'replica')
       return instance.follows(master.address) && !master.lists(instance.address);
     const reachable = [...master.peers.values()].filter(({ elector }) => elector.reachable).length;

@@ -1,11 +1,11 @@
 /**
- * Sends the sentinels' password only to an address whose owner has shown that it has the password already. Anybody who may publish
- * can name an address in a hello, and the servers' lists of clients prove no port.
+ * Sends the sentinels' password only to an address whose owner has shown that it has the password already. Anybody who may publish can name
+ * an address in a hello, and the servers' lists of clients prove no port.
  *
- * A Vedette sentinel answers a challenge with digests that cover its id and the address that it announces, so a relay gains nothing.
- * If sentinels need no password, its proof of the servers' password verifies it.
+ * A Vedette sentinel responds to a challenge with digests that cover its id and the address that it announces, so a relay gains nothing. If
+ * sentinels need no password, its proof of the servers' password verifies it.
  *
- * Redis's sentinels answer no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
+ * Redis's sentinels respond to no challenge. But they log in at every sentinel that they hear of, and send their hello on that connection.
  */
 import { DEFAULT_USER } from '../engine/server/acl/acl.js';
 import type { User } from '../engine/server/acl/user.js';
@@ -16,7 +16,7 @@ import type { Peer } from './instances/peer.js';
 import type { Sentinel } from './sentinel.js';
 
 const NONCE_LENGTH = 32;
-/** Each one costs a derivation of its key. */
+/** The limit of passwords in one proof. Each one costs a key derivation. */
 const MAX_PASSWORDS = 5;
 const KEY_SALT = 'vedette sentinel challenge';
 
@@ -43,9 +43,12 @@ export interface Challenge {
 }
 
 export class PeerLogins {
-  /** A proof lasts as long as its connection, because another program may take the port of a sentinel that has ended. */
+  /**
+   * The links whose peers have proved the password. A proof lasts as long as its connection, because another program may get the port of a
+   * sentinel that has exited.
+   */
   readonly #proved = new WeakSet<InstanceLink>();
-  /** By the SHA-256 of the password. */
+  /** The derived keys, by the SHA-256 of the password. */
   readonly #keys = new Map<string, string>();
 
   constructor(private readonly sentinel: PeerLoginContext) {}
@@ -88,7 +91,7 @@ export class PeerLogins {
   }
 
   /**
-   * Asks a peer for its proof, if one is missing.
+   * Challenges a peer for its proof, if one is missing.
    * @param claimed the address of its hello, which may be another name for the same machine
    */
   challenge(peer: Peer, claimed: InstanceAddress): void {
@@ -130,8 +133,8 @@ export class PeerLogins {
   }
 
   /**
-   * Logs in on the present connection to a peer.
-   * @param hasPassword false if the evidence is only that it could read the password here, which makes it no sentinel
+   * Logs in on the current connection to a peer.
+   * @param hasPassword false if the evidence is only that the peer could read the password here, which does not make it a sentinel
    */
   accept(peer: Peer, claimed: InstanceAddress, hasPassword: boolean): void {
     const { link } = peer;
@@ -152,7 +155,7 @@ export class PeerLogins {
     return this.#password !== '' && (isDoubtful || !this.isProved(link));
   }
 
-  /** Anybody can ask for a digest. The key is expensive to derive, so that guessing the password is no faster than with AUTH. */
+  /** Anybody can request a digest. The key is expensive to derive, so that guessing the password is no faster than with AUTH. */
   #digestOf(passwordHash: string, id: string, { masterName, user, host, port, nonce }: Challenge): string {
     const { hash } = this.sentinel.platform;
     const key = this.#keys.get(passwordHash) ?? hash.scryptHex(passwordHash, KEY_SALT);

@@ -61,20 +61,23 @@ export function defaultPeriods(): Periods {
 export const URGENT_INFO_MS = 1000;
 /** The INFO period of a replica whose next reply the failover waits for. */
 export const WATCHED_INFO_MS = 100;
-/** How often peers are asked while the master is suspected without agreement, with few masters. */
+/** How often peers are queried while the master is SDOWN but not ODOWN, with few masters. */
 const EAGER_ASK_MS = 100;
 const EAGER_ASK_PER_MASTER_MS = 10;
-/** The shortest time between two questions to a peer that has just asked this sentinel. */
+/** The minimum interval between two queries to a peer that has just queried this sentinel. */
 export const PROMPTED_ASK_MS = 10;
 
-/** With many masters peers are asked less often. That delays nothing: a peer that begins to suspect the master asks itself. */
+/**
+ * With many masters peers are queried less often. That delays nothing, because a peer that begins to suspect the master sends a query
+ * itself.
+ */
 export function eagerAskMs(masterCount: number): number {
   return Math.max(EAGER_ASK_MS, masterCount * EAGER_ASK_PER_MASTER_MS);
 }
 
-/** With many masters the hellos for each are this much further apart for each master, which saves CPU time. */
+/** Each monitored master adds this much to the interval between hellos through a server, which saves CPU time. */
 const HELLO_GAP_PER_MASTER_MS = 40;
-/** Less than the four periods for which a sentinel waits for hellos before it corrects a server. */
+/** The maximum hello interval, in publish periods: less than the four for which a sentinel waits for hellos before it corrects a server. */
 const LONGEST_HELLO_GAP_PERIODS = 3;
 
 /**
@@ -86,7 +89,7 @@ export function serverHelloGapMs({ publishMs }: Periods, masterCount: number): n
   return Math.max(publishMs, wantedMs);
 }
 
-/** The longest time between two PINGs with few masters. A frozen instance is noticed at most this late. */
+/** The maximum interval between two PINGs with few masters. A frozen instance is noticed at most this late. */
 const LONGEST_PING_GAP_MS = 100;
 const SHORTEST_PING_GAP_MS = 5;
 

@@ -11,7 +11,7 @@ import type { Periods } from './periods.js';
 const MAX_QUEUED = 256;
 const MAX_RUNNING = 16;
 const MAX_TRIES = 10;
-/** A script that ends with this code or by a signal is run again later. */
+/** A script that exits with this code or by a signal is run again later. */
 const RETRY_EXIT_CODE = 1;
 /** The reported exit code of a script that could not be started. */
 const NOT_STARTED_EXIT_CODE = 2;
@@ -39,11 +39,11 @@ const SIGNAL_NUMBERS: Readonly<Partial<Record<NodeJS.Signals, number>>> = {
 export interface ScriptJob {
   /** The path and its arguments, as bytes. */
   readonly argv: readonly string[];
-  /** How often it was started. */
+  /** How many times the script was started. */
   tries: number;
   /** The earliest start, on the monotonic clock. */
   dueMs: number;
-  /** Null while it waits. */
+  /** The script's process; null while the job waits. */
   running: { readonly pid: number; readonly sinceMs: number; readonly limit: Timer } | null;
 }
 
@@ -113,7 +113,7 @@ export class Scripts {
     const { processes, timers, periods, publish } = this.#parts;
     const [path, ...args] = job.argv.map(textFromBytes);
     job.tries++;
-    // The system searches PATH for a name without a folder; Redis Sentinel runs the file in the working directory.
+    // The system searches PATH for a name without a directory; Redis Sentinel runs the file in the working directory.
     const program = /[/\\]/.test(path) ? path : `./${path}`;
     const child = processes.spawn(program, args, {}, (error, exit) => this.#ended(job, error, exit));
     if (child === null) return;

@@ -32,7 +32,7 @@ interface Sender {
 interface Subscriber {
   readonly name: string;
   readonly ip: string;
-  /** Empty at servers without users. */
+  /** The subscriber's ACL user; empty at servers without users. */
   readonly user: string;
 }
 
@@ -81,7 +81,7 @@ export class SenderChecks {
     });
   }
 
-  /** The list is null if the server refuses it, or shows no names. */
+  /** Lists the sentinels that subscribe at each server. The list is null if the server denies the command, or shows no names. */
   #listSubscribers(
     master: MonitoredMaster,
     then: (server: ServerInstance, subscribers: readonly Subscriber[] | null) => void,
@@ -110,7 +110,8 @@ export class SenderChecks {
       const admitAtAddress = (trust: PeerTrust): void => {
         const known = master.peers.get(runId);
         const isAtAddress = ip === address.ip;
-        // Ids are public, and the list proves neither a port nor an address behind a NAT. So a sentinel that answers stays where it is.
+        // Ids are public, and the list proves neither a port nor an address behind a NAT. So a known sentinel that responds keeps its
+        // address.
         if (
           known?.elector.reachable === true &&
           !known.isDoubtful &&
@@ -129,7 +130,10 @@ export class SenderChecks {
     }
   }
 
-  /** The name of a subscription has only the beginning of an id, so it would vouch for any number of forged ids. */
+  /**
+   * Whether another known id has the same subscription name. That name has only the beginning of an id, so it would vouch for any number of
+   * forged ids.
+   */
   #sharesName(master: MonitoredMaster, runId: NodeId): boolean {
     const name = clientNameOf(runId);
     return [this.sentinel.myId, ...master.peers.keys()].some(

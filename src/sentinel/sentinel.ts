@@ -1,8 +1,8 @@
 /**
  * A sentinel: monitors masters, agrees with other sentinels on failures, and fails over.
  *
- * This class owns the instances, receives the events of their links, and runs the work that is due for each. The parts in
- * the other files make the decisions. Time, chance, network, disk and processes come from the platform.
+ * This class owns the instances, receives the events of their links, and runs the work that is due for each. The components in the other
+ * files make the decisions. Time, randomness, network, disk and processes come from the platform.
  */
 import type { ConfigWriter } from '../base/config/config-writer.js';
 import type { ServerConfig } from '../base/config/server-config.js';
@@ -55,7 +55,7 @@ import { Scripts } from './scripts.js';
 import { MasterSwitcher } from './failover/master-switcher.js';
 import { Tilt, TILT_HEARTBEAT_MS } from './tilt.js';
 
-/** The parts from which a sentinel is made. */
+/** The dependencies from which a sentinel is made. */
 export interface SentinelParts {
   readonly platform: Platform;
   /** For connections to servers and other sentinels. */
@@ -73,7 +73,7 @@ export interface SentinelParts {
   readonly port: () => number;
 }
 
-/** The moments for a simulated crash. */
+/** The points in a failover at which a crash can be simulated. */
 export type CrashMoment = 'election' | 'promotion';
 
 /** The wait before reconnecting after a reset, so that clients can see the empty state. */
@@ -201,7 +201,7 @@ export class Sentinel implements InstanceWatcher {
     return this.options.announcePort === 0 ? this.#port() : this.options.announcePort;
   }
 
-  // The schedule.
+  // Scheduling.
 
   checkNow(instance: WatchedInstance): void {
     this.#scheduler.now(instance);
@@ -262,7 +262,7 @@ export class Sentinel implements InstanceWatcher {
   /** When something is due for an instance if nothing happens before; null for never. */
   #dueMs(instance: WatchedInstance): number | null {
     const { link, downAfterMs } = instance;
-    // An instance that does not run its link is not told of PINGs. A silence that begins later ends after this time.
+    // An instance that shares a link which another one runs is not notified of PINGs. A silence that begins later ends after this time.
     const linkDueMs = link.isRunBy(instance) ? link.nextDueMs() : this.nowMs() + downAfterMs;
     let dueMs = earlier(linkDueMs, this.hellos.dueMs(instance));
     if (instance.role !== 'sentinel') dueMs = earlier(dueMs, this.reports.dueMs(instance));
@@ -327,7 +327,7 @@ export class Sentinel implements InstanceWatcher {
     if (answer.kind === 'unacceptable') this.#logPingProblem(instance, answer.text);
     else instance.pingProblem = '';
     if (answer.kind === 'pong' && instance.role === 'master') instance.rebootedSinceMs = null;
-    // The next PING waits for its alarm. Late replies that caused PINGs at once would keep a busy turn from ending.
+    // The next PING waits for its alarm. If late replies caused PINGs immediately, a busy turn would never end.
     if (instance.suspected) this.checkNow(instance);
     else if (instance.link.isRunBy(instance)) this.rearm(instance);
   }
@@ -359,7 +359,7 @@ export class Sentinel implements InstanceWatcher {
 
   // Epochs.
 
-  /** Takes an epoch from another sentinel. */
+  /** Adopts another sentinel's epoch if it is greater than the current one. */
   learnEpoch(epoch: Epoch): void {
     if (!this.ledger.observe(epoch)) return;
     this.store.save();

@@ -1,6 +1,6 @@
 /**
- * Runs many seeds, one after the other. Prints each failure at once and the counts at the end. A file can keep the
- * progress and the counts, so that a later call continues the batch.
+ * Runs many seeds in sequence. Prints each failure immediately, and the coverage counts at the end. A resume file can store the progress
+ * and the counts, so that a later call continues the batch.
  */
 import type { Platform } from '../../src/base/platform/platform.js';
 import type { Terminal } from '../../src/base/platform/terminal.js';

@@ -1,6 +1,6 @@
 /**
- * The servers of a durable group as `vedette serve` sets them up, without their members, sentinels and proxies. A test of the
- * servers' rules costs a fraction of one with whole members.
+ * The servers of a durable group as `vedette serve` configures them, without members, sentinels and proxies. This makes a test of the
+ * servers' rules much cheaper than one with complete members.
  */
 import { expect } from 'vitest';
 import { Voters, type Layout } from '../simulation/bursts/voters.js';

@@ -14,7 +14,7 @@ declare module 'vitest' {
 
 fc.configureGlobal({ seed: SEED });
 
-// scripts/leftovers.mjs looks into this folder at the end of the run.
+// scripts/leftovers.mjs inspects this directory at the end of the run.
 const runDirectory = process.env.VEDETTE_RUN_DIRECTORY;
 if (runDirectory !== undefined) {
   const directory = mkdtempSync(`${runDirectory}/`);

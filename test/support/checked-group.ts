@@ -69,7 +69,7 @@ export class CheckedGroup extends PartedGroup {
     this.each('ab', 'kill');
   }
 
-  /** The files in which `a` keeps the writes that it has cut off, by name. */
+  /** The files in which `a` saves the writes that it has rewound, by name. */
   get keptWrites(): string[][] {
     return this.filesOf('a').flatMap(([path, text]) =>
       path.includes('-writes-') ? [[path.slice('/a/'.length), text]] : [],

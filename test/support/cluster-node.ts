@@ -42,7 +42,7 @@ class RecordedActions implements ClusterActions {
 
   constructor(readonly view: ClusterView) {}
 
-  /** Whole slots are only moved between nodes with a bus; see ClusterWorld. */
+  /** Atomic slot migrations need nodes with a bus; see ClusterWorld. */
   readonly slotMigrations = {
     hasGranted: false,
     imports: { isReceiving: (_slot) => false },

@@ -44,7 +44,7 @@ export class ControlledTopology {
   private constructor(
     readonly url: string,
     readonly token: string,
-    /** What it has written to standard error during its start. */
+    /** What `vedette up` has written to standard error during its start. */
     readonly notes: string,
     readonly stop: () => Promise<unknown>,
   ) {}

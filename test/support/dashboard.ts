@@ -10,7 +10,7 @@ import { pathOf } from './programs.js';
 
 export const env = { ...process.env, PATH: `${join(ROOT, 'bin')}:${process.env.PATH}` };
 
-/** Runs a command until the end of the test. Resolves to the address of its page. */
+/** Runs a command until the end of the test. Resolves to the address of its dashboard. */
 export async function serve(command: string): Promise<string> {
   const child = spawn('sh', ['-c', `exec ${command}`], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');

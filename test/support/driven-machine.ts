@@ -93,7 +93,7 @@ export class DrivenMachine {
     );
   }
 
-  /** Answers the last output's question to one host. */
+  /** Responds to the request that the last output made to one host. */
   answer(host: string, result: AskResult): GroupOutput {
     const { poll, address } = this.actions('ask').find((ask) => ask.address.host === host)!;
     return this.send({ kind: 'answered', poll, address, result });

@@ -12,7 +12,7 @@ interface PackageDescription {
 }
 
 export interface Outcome {
-  /** Null if the program did not end by itself. */
+  /** Null if the program did not exit by itself. */
   readonly status: number | null;
   /** Standard output, then standard error. */
   readonly output: string;
@@ -70,12 +70,12 @@ export class InstalledPackage {
     return path;
   }
 
-  /** Copies the content of a folder into the project. */
+  /** Copies the content of a directory into the project. */
   copy(folder: string): void {
     cpSync(folder, this.project, { recursive: true });
   }
 
-  /** Runs Node in a folder of the project. */
+  /** Runs Node in a directory of the project. */
   node(
     folder: string,
     args: readonly string[],

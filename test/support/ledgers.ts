@@ -30,7 +30,7 @@ export class Ledgers {
     this.members[index] = this.open(index);
   }
 
-  /** Returns the number of changes in the answer. */
+  /** Returns the number of changes in the response. */
   fetch(asker: number, asked: number): number {
     const [{ exchange }, name] = [this.members[asker], NAMES[asked]];
     const answer = this.members[asked].exchange.answer(exchange.request(name), NAMES[asker], {
@@ -40,7 +40,7 @@ export class Ledgers {
     return answer.ledger?.changes.list.length ?? 0;
   }
 
-  /** These members ask each other, and save. */
+  /** These members fetch each other's changes, and save. */
   settle(indexes = [0, 1, 2]): void {
     for (let round = 0; round < 3; round++)
       for (const asker of indexes) for (const asked of indexes) if (asker !== asked) this.fetch(asker, asked);
@@ -77,7 +77,7 @@ export class Ledgers {
 
 const MANY = { maxLength: 40, size: 'max' } as const;
 
-/** Two members acknowledge each change. The third one asks rarely, loses power before it has saved, and gets an old disk back. */
+/** Two members acknowledge each change. The third one fetches rarely, loses power before it has saved, and gets an old disk back. */
 export const ledgersConverge = fc.property(
   fc.array(
     fc.tuple(

@@ -1,4 +1,4 @@
-/** Runs the named shell blocks of the pages about upgrading and moving. */
+/** Runs the named shell blocks of the documentation about upgrades and migrations. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, vi } from 'vitest';
@@ -40,7 +40,7 @@ export class StepRunner {
   }
 }
 
-/** Ends a process in order, by default as `systemctl stop` does. */
+/** Stops a process gracefully, by default as `systemctl stop` does. */
 export async function terminate(
   member: Member,
   order: () => unknown = () => process.kill(member.pid!, 'SIGTERM'),
@@ -50,7 +50,7 @@ export async function terminate(
   expect(await ended).toEqual({ code: 0, signal: null });
 }
 
-/** The new master after a hand-over. The former one is not asked, because the sentinel disconnects its clients about now. */
+/** The new master after a switchover. The former master is not queried, because the sentinel disconnects its clients at about this time. */
 export async function successorOf(
   former: Member,
   servers: readonly Member[],

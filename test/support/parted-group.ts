@@ -1,4 +1,4 @@
-/** A durable group whose first master, `a`, is replaced while its log goes on. */
+/** A durable group whose first master, `a`, is replaced while it keeps appending to its AOF. */
 import { differenceOf } from '../simulator/checkers/returned-data.js';
 import { BareGroup } from './bare-group.js';
 
@@ -7,7 +7,7 @@ export type Words = readonly (string | number)[];
 export const DEAD_WRITE: Words = ['SET', 'dead', 1];
 
 export class PartedGroup extends BareGroup {
-  /** Since {@link watch}: how often `a` has loaded its log, and has begun to go back. */
+  /** Since {@link watch}: how often `a` has loaded its AOF, and has begun a rewind. */
   loads = 0;
   rewinds = 0;
   /** The snapshots that `a` has loaded. */
@@ -42,7 +42,7 @@ export class PartedGroup extends BareGroup {
     return this.virtualWorld.network.partition(['a'], [...new Set(others)]);
   }
 
-  /** `a` executes these commands alone, and another master acknowledges a write. Returns the function that ends the cut. */
+  /** `a` executes these commands alone, and another master acknowledges a write. Returns the function that heals the partition. */
   part(...commands: readonly Words[]): () => void {
     const heal = this.isolate();
     for (const command of commands) this.tell(command);
@@ -51,7 +51,7 @@ export class PartedGroup extends BareGroup {
     return heal;
   }
 
-  /** `a` starts as a replica with an unconfirmed write in its base, after its copy has stopped counting. */
+  /** `a` starts as a replica with an unconfirmed write in its AOF base, after it has dropped out of sync. */
   startWithUselessLog(): void {
     const heal = this.part(DEAD_WRITE, ['BGREWRITEAOF']);
     this.untilHolds(() => this.stateOf(this.successor)?.committedRecord?.away.length === 1);
@@ -70,7 +70,7 @@ export class PartedGroup extends BareGroup {
     this.advance(40);
   }
 
-  /** Waits until `a` counts again and has the master's offset. Returns how their states differ, or null. */
+  /** Waits until `a` is in sync again and has the master's offset. Returns how their states differ, or null. */
   awaitReturn(): string | null {
     const offsetOf = (name: string): number => this.service(name).replication.history.offset;
     const isBack = (): boolean => this.stateOf('a')?.stateName === 'following' && this.stateOf('a')!.counts;

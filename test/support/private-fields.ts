@@ -20,7 +20,7 @@ function hasPrivateFields(prototype: object | null): boolean {
   return declaresFields.get(prototype)!;
 }
 
-/** The names and values of those that hold an object. */
+/** The names and values of the `#` fields that hold an object. */
 export function privateEntries(owner: object): [string, unknown][] {
   if (!hasPrivateFields(Object.getPrototypeOf(owner) as object | null)) return [];
   const session = new Session();

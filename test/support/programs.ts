@@ -192,7 +192,7 @@ export function pathOf(executable: string): string | undefined {
   return directories.map((directory) => join(directory, executable)).find((path) => existsSync(path));
 }
 
-/** The folder of a module that the npm on the PATH brings with it. */
+/** The directory of a module that is bundled with the npm on the PATH. */
 export function npmModulePath(name: string): string | undefined {
   const npm = pathOf('npm');
   const path = npm === undefined ? undefined : join(realpathSync(npm), '..', '..', 'node_modules', name);

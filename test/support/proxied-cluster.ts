@@ -1,4 +1,4 @@
-/** A durable cluster in virtual time with a proxy before it, and clients that take the proxy for one server. */
+/** A durable cluster in virtual time with a proxy in front of it, and clients that treat the proxy as a single server. */
 import type { HostAndPort } from '../../src/client/address.js';
 import { createLogger } from '../../src/base/log/logger.js';
 import type { Connection } from '../../src/base/platform/platform.js';
@@ -22,7 +22,7 @@ export const SERVED = [
   'cluster-require-full-coverage no',
 ];
 
-/** Words with blanks between them, or the words themselves. */
+/** A command as space-separated text, or as an array of arguments. */
 export type Words = string | readonly string[];
 
 export class VirtualClient {
@@ -168,7 +168,7 @@ export class ProxiedCluster {
     this.world.untilHolds(() => this.isDurable);
   }
 
-  /** Begins to move the slot of a key as a whole. */
+  /** Begins an atomic migration of a key's slot. */
   moveWhole(key: string, target: string): void {
     moveWholeSlots(this.world, { slot: keySlot(key), count: 1, target });
   }

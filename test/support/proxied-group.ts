@@ -1,4 +1,4 @@
-/** A master, a replica and a sentinel in virtual time, with a proxy before them. */
+/** A master, a replica and a sentinel in virtual time, with a proxy in front of them. */
 import { createLogger } from '../../src/base/log/logger.js';
 import { Proxy } from '../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../src/proxy/settings.js';

@@ -6,7 +6,7 @@ import { encodeRequest, parseReply, type TestReply } from './resp.js';
 export const CLOSED = 'the connection is closed';
 
 type Word = string | number;
-/** The words of a command, or a text in which spaces separate them. */
+/** The arguments of a command, or a text in which spaces separate them. */
 type Command = string | readonly Word[];
 
 export class RawClient {
@@ -44,7 +44,7 @@ export class RawClient {
     return replies;
   }
 
-  /** Runs one command, which is given as a whole or word by word. */
+  /** Runs one command, which is given as one value or argument by argument. */
   call(...words: readonly Word[] | readonly [Command]): Promise<TestReply> {
     this.send(words.length === 1 && typeof words[0] !== 'number' ? words[0] : words.flat());
     return this.next();

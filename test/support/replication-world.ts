@@ -23,7 +23,7 @@ import { Server } from '../../src/engine/server/server.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
 
 export const PORT = 6379;
-/** Full resynchronisations begin at once, unless a test configures a delay. */
+/** Full resynchronizations begin immediately, unless a test configures a delay. */
 const DEFAULTS: Readonly<Record<string, string>> = {
   'repl-diskless-sync-delay': '0',
   'protected-mode': 'no',

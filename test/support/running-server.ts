@@ -39,7 +39,7 @@ export class RunningServer {
     return RunningServer.launch(null, program, withOptions(options));
   }
 
-  /** Does the same in the caller's directory, whose files the server loads. The directory is not removed. */
+  /** As {@link start}, in the caller's directory, whose files the server loads. The directory is not removed. */
   static startIn(directory: string, program: string, ...options: string[]): Promise<RunningServer> {
     return RunningServer.launch(directory, program, withOptions(options));
   }

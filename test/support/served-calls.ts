@@ -17,7 +17,7 @@ export function formed(options: ServedOptions = THREE, world = new ServedWorld()
   return world;
 }
 
-/** Stops a member in order, and waits until it is ready with these options. */
+/** Stops a member gracefully, restarts it with these options, and waits until it is ready. */
 export function restart(world: ServedWorld, host: string, options: ServedOptions): void {
   world.terminate(host);
   world.until(() => !world.isRunning(host), LIMIT_MS);
@@ -27,10 +27,10 @@ export function restart(world: ServedWorld, host: string, options: ServedOptions
 
 let clientCount = 0;
 
-/** The result of a command to which the client has waited in vain. No server gives this reply. */
+/** The result of a command that has timed out. No server gives this reply. */
 export const NO_REPLY = 'no reply in time';
 
-/** @param patienceMs after this time a command returns {@link NO_REPLY}. Without it a missing reply fails the test. */
+/** @param timeoutMs after this time a command returns {@link NO_REPLY}. Without it a missing reply fails the test. */
 export function connect(
   world: ServedWorld,
   host: string,

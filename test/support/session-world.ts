@@ -56,7 +56,7 @@ export class SessionWorld extends SimulatedWorld {
 }
 
 export class ProxyConnection extends MemoryConnection {
-  /** The last count of writes that the master has told. */
+  /** The last write count that the master has reported. */
   writes = 0;
   private received = Buffer.alloc(0);
 

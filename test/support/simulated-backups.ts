@@ -141,7 +141,7 @@ export class SimulatedBackups {
     return this.finish(restore.run().finally(() => source.close?.()));
   }
 
-  /** The strings of a moment. A key that is restored twice has both values. */
+  /** The string keys as restored to a point in time. A key that is restored twice has both values. */
   async stringsAt(atMs: number | null): Promise<Record<string, string>> {
     const strings: Record<string, string> = {};
     const onEntry = ({ type, keyText, bytes, valueStart, end }: RawEntry): void => {

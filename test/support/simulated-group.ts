@@ -69,7 +69,7 @@ export class Group extends SimulatedSentinels {
     );
   }
 
-  /** Whether the present master counts the server under its present id. */
+  /** Whether the current master lists the server as a member under its current id. */
   isMember(name: string): boolean {
     const { memberId } = this.service(name).replication.group;
     return this.names.some((each) => {
@@ -82,7 +82,7 @@ export class Group extends SimulatedSentinels {
     this.untilHolds(() => this.service(name).replication.role?.link.isUp === true);
   }
 
-  /** A client that notes in this list when its connection ends. */
+  /** A client that records in this list when its connection closes. */
   client(name: string, replies: unknown[]): CommandLink {
     const address = { host: this.address(name), port: 6379 };
     const { network } = this.processOf('operator');

@@ -1,6 +1,6 @@
 /**
- * A server without a network, in virtual time, for tests of commands. A client's command is executed at once, and
- * its replies are available when the call returns.
+ * A server without a network, in virtual time, for tests of commands. A client's command is executed immediately, and its replies are
+ * available when the call returns.
  */
 import { dataCommands } from '../../src/engine/commands/index.js';
 import { addServerSections } from '../../src/engine/commands/info/index.js';

@@ -25,7 +25,7 @@ export async function writeRound(server: Pick<Member, 'call'>, round: number): P
   const atMs = LATER_MS + round;
   const send = (line: string): Promise<Reply> =>
     server.call(...line.replaceAll('@', `{${round}}`).split(' '));
-  /** Sends the first command that the server knows. All have the same effect. */
+  /** Sends the first of these equivalent commands that the server supports. */
   const sendOneOf = async (line: string, ...others: string[]): Promise<unknown> =>
     send(line).catch((error: unknown) => {
       if (others.length === 0 || !NOT_KNOWN.test(String(error))) throw error;

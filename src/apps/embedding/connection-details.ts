@@ -3,7 +3,7 @@ import type { HostAndPort } from '../../client/address.js';
 import type { TlsCertificates } from '../topologies/topology-tls.js';
 import type { ClientAccess } from './client-access.js';
 
-/** Maximum duration of a failover after the suspicion, as in `waitForFailover()`. */
+/** The maximum duration of a failover after the master is suspected, as in `waitForFailover()`. */
 const FAILOVER_LIMIT_MS = 30_000;
 const RETRY_DELAY_MS = 100;
 
@@ -26,7 +26,7 @@ export interface NodeRedisOptions {
 export type NodeRedisAddress =
   { host: string; port: number } | ({ host: string; port: number } & NodeRedisTls);
 
-/** For `new Redis(...)` of ioredis and iovalkey, which then ask the sentinels. */
+/** For `new Redis(...)` of ioredis and iovalkey, which then query the sentinels for the master. */
 export interface IoredisSentinelOptions {
   sentinels: { host: string; port: number }[];
   name: string;
@@ -103,8 +103,8 @@ export function nodeRedisSentinelOptions(
 }
 
 /**
- * The client repeats a command for a lost master until a slow failover has ended. By default ioredis gives up after
- * 16 attempts, 100 ms apart, which is about the duration of a failover without complications.
+ * With these options the client retries a command for a failed master until even a slow failover has ended. By default ioredis gives up
+ * after 16 attempts, 100 ms apart, which is about the duration of a failover without complications.
  */
 export function ioredisClusterArguments(
   nodes: readonly HostAndPort[],

@@ -126,7 +126,7 @@ export class EmbeddedPlatform implements Platform {
   }
 }
 
-/** The surroundings of an executable. An embedded process has no terminal, title or standard input of its own. */
+/** The host process as an executable sees it. An embedded process has no terminal, title or standard input of its own. */
 function hostOf(programName: string, args: readonly string[]): HostProcess {
   return {
     programName,

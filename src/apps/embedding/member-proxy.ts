@@ -1,4 +1,4 @@
-/** The proxy of `vedette serve --proxy-only`, inside a program. */
+/** Runs the proxy of `vedette serve --proxy-only` inside an application. */
 import type { Password } from '../../client/credentials.js';
 import { ProxyError } from '../../proxy/errors.js';
 import { DEFAULTS, type ProxySettings } from '../../proxy/settings.js';
@@ -11,7 +11,7 @@ import { presentPassword, type RunningProxy } from './started-proxy.js';
 /** @throws TypeError */
 export function memberListOf(members: readonly string[], isCluster: boolean): MemberList {
   if (members.length === 0) throw new TypeError('startProxy needs at least one name in the option members');
-  // The error for an invalid name repeats it, and a URL may have a password.
+  // Checked first, because the error for an invalid name quotes the name, and a URL may contain a password.
   if (members.some((name) => /[@/]/.test(name)))
     throw new TypeError('startProxy: members must be HOST or HOST:PORT, not URLs');
   try {

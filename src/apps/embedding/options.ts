@@ -13,8 +13,8 @@ export interface CommonOptions {
    */
   readonly tls?: boolean;
   /**
-   * The directory for the members' files, with a folder for each member. It is kept at the end. Without it, members
-   * in this process have no files on disk, and separate processes have temporary ones.
+   * The directory for the members' files, with a subdirectory for each member. It is kept at the end. Without it, members in this process
+   * have no files on disk, and separate processes have temporary ones.
    */
   readonly dir?: string;
   /**
@@ -43,13 +43,13 @@ export interface ServerOptions extends CommonOptions {
 
 interface FailoverOptions {
   /**
-   * A killed master is replaced at once instead of after the timeout, and a cluster has fast elections (docs/reference/failover.md#a-dead-master).
-   * Default: false, as in Redis.
+   * A killed master is replaced immediately instead of after the timeout, and a cluster has fast elections
+   * (docs/reference/failover.md#a-dead-master). Default: false, as in Redis.
    */
   readonly fast?: boolean;
   /**
-   * No failover loses an acknowledged write, and no read returns old data: the master replies only when enough replicas have
-   * what the reply tells of (docs/reference/durability.md). Default: false, as in Redis.
+   * No failover loses an acknowledged write, and no read returns stale data: the master replies only when enough replicas have the writes
+   * that the reply depends on (docs/reference/durability.md). Default: false, as in Redis.
    */
   readonly durable?: boolean;
 }
@@ -85,11 +85,11 @@ export interface ClusterOptions extends CommonOptions, FailoverOptions {
   readonly replicas?: number;
   /** A node is suspected after this time without a reply. Default: 1000. */
   readonly nodeTimeoutMs?: number;
-  /** Starts a proxy on a free port, so that clients take the cluster for one server (docs/reference/proxy.md). Default: false. */
+  /** Starts a proxy on a free port, so that clients see the cluster as a single server (docs/reference/proxy.md). Default: false. */
   readonly proxy?: boolean;
 }
 
-/** Lines, or a function that returns the lines for the number of a member. */
+/** Configuration lines, or a function that returns the lines for a member's number. */
 const configurationLines = {
   expected: 'a list of lines',
   read: (given: unknown): readonly string[] | undefined => {

@@ -9,7 +9,7 @@ import {
   type NodeRedisOptions,
 } from './connection-details.js';
 
-/** Clients connect to it as to a single server. It never changes. */
+/** The address of a topology's proxy. Clients connect to it as to a single server, and it never changes. */
 export class ProxyAddress {
   readonly host: string;
   readonly port: number;

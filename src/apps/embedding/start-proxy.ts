@@ -29,7 +29,7 @@ import { memberListOf, startMemberProxy } from './member-proxy.js';
 import { StartedProxy } from './started-proxy.js';
 
 interface AnyProxyOptions extends ProxyBasics {
-  /** Use TLS for the connections to servers and sentinels. `true` is TLS with the authorities that Node knows. */
+  /** Use TLS for the connections to servers and sentinels. `true` means TLS with Node's default CAs. */
   readonly tls?: TlsOptions | boolean;
   /** Other TLS options for the sentinels, or `false` for sentinels without TLS. Default: those in `tls`. */
   readonly sentinelTls?: TlsOptions | boolean;
@@ -49,7 +49,7 @@ export interface ClusterProxyOptions extends AnyProxyOptions {
   readonly cluster: readonly HostAndPort[];
 }
 
-/** The members tell these things themselves. */
+/** The options that do not apply to members of `vedette serve`, because the members report these values themselves. */
 type DiscoveryOption =
   | 'sentinels'
   | 'name'
@@ -64,17 +64,17 @@ type DiscoveryOption =
 
 /** For the members of `vedette serve`. */
 export interface MemberProxyOptions extends Omit<AnyProxyOptions, DiscoveryOption> {
-  /** The names in their `--members`, as `HOST` or `HOST:PORT`. */
+  /** The names in the members' `--members` flag, as `HOST` or `HOST:PORT`. */
   readonly members: readonly string[];
-  /** An ACL user for the proxy's own connections. Default: it needs the group's password. */
+  /** An ACL user for the proxy's own connections. Without one, the proxy needs the group's password. */
   readonly username?: string;
-  /** Their `VEDETTE_PASSWORD`, or the password of `username`. */
+  /** The members' `VEDETTE_PASSWORD`, or the password of `username`. */
   readonly password?: Password;
-  /** Whether they run with `--cluster`. Default: false. */
+  /** Whether the members run with `--cluster`. Default: false. */
   readonly cluster?: boolean;
 }
 
-/** Node's timers do not wait longer. */
+/** The maximum delay of a Node timer. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 const COMMON_OPTIONS: OptionReaders<Omit<AnyProxyOptions, DiscoveryOption>> = {
@@ -129,8 +129,8 @@ const MEMBER_OPTIONS: OptionReaders<MemberProxyOptions> = {
 const GROUP_OPTIONS = ['sentinels', 'name', 'replicaPort', 'maxReplicaLagMs', 'sentinelTls'] as const;
 
 /**
- * Resolves when the ports are open. Commands that arrive before the master is known wait for it. With `members` it first
- * tries each of them until one answers, so that a wrong password is an error here.
+ * Starts a proxy, and resolves when its ports are open. Commands that arrive before the master is known wait for it. With `members` it
+ * first tries each member until one responds, so that a wrong password is reported here.
  * @throws {TypeError} for an unknown option or an invalid value
  * @throws {TlsError} for a certificate or key in `listenTls` that cannot be used
  * @throws {ProxyError} CANNOT_LISTEN, REFUSED
@@ -181,7 +181,7 @@ async function startForMembers({
   const machine = { platform, network: withTls(platform, options.tls).network, logOf: () => log };
   const user = username === 'default' ? undefined : username;
   const running = await startMemberProxy(machine, list, { username: user, password }, settings);
-  // The proxy's own user is not meant for its clients.
+  // The password of the proxy's own ACL user is not for clients, so the URL omits it.
   return new StartedProxy(running, settings, user === undefined ? password : undefined);
 }
 

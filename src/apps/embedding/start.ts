@@ -33,7 +33,7 @@ import { StartedServer } from './started-server.js';
 const DEFAULT_REPLICAS = 2;
 const DEFAULT_SENTINELS = 3;
 const DEFAULT_MASTERS = 3;
-/** Replicas of each master in a cluster. A durable master needs one that is up, also after a failover. */
+/** The default number of replicas per master in a cluster. A durable master needs a running replica, even after a failover. */
 const DEFAULT_CLUSTER_REPLICAS = { plain: 1, durable: 2 };
 
 /**

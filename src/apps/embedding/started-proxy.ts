@@ -31,7 +31,7 @@ export class StartedProxy {
     this.#password = password;
   }
 
-  /** For any client library. It contains the option `password`. */
+  /** The proxy's URL, for any client library. It includes the option `password`. */
   get url(): string {
     const password = presentPassword(this.#password);
     const login = password === undefined ? '' : `:${encodeURIComponent(password)}@`;

@@ -12,7 +12,7 @@ import type { ClientAccess } from './client-access.js';
 import type { TopologyEnvironment } from './topology-environment.js';
 import { TopologyMember } from './topology-member.js';
 
-/** A member, its name, or `clients` for all programs that are no members. */
+/** A member, its name, or `clients` for all processes that are not members. */
 export type Side = TopologyMember | string;
 
 export abstract class StartedTopology {
@@ -108,7 +108,7 @@ export abstract class StartedTopology {
     await this.control.reset();
   }
 
-  /** Ends all members. No process, socket, timer or file of the topology remains. */
+  /** Stops all members. No process, socket, timer or file of the topology remains. */
   async stop(): Promise<void> {
     if (this.isStopped) return;
     this.isStopped = true;

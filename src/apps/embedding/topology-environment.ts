@@ -17,7 +17,7 @@ import type { CommonOptions } from './options.js';
 
 /** The directory of topologies whose files are in memory. */
 const MEMORY_DIRECTORY = '/vedette';
-/** One turn for a socket, one for a socket that closes because of it, and a spare one. */
+/** Event loop turns to wait: one for a socket to close, one for a socket that closes as a result, and a spare one. */
 const TURNS_TO_CLOSE = 3;
 
 export class TopologyEnvironment {
@@ -94,7 +94,7 @@ export class TopologyEnvironment {
       const sighting = observer.sightingOf(step);
       if (sighting !== null) this.timeline.sighting(sighting);
     });
-    // A test may end the master before the observer has found it. The observer then finds the next one.
+    // A test may kill the master before the observer has found it. The observer then finds the next master.
     observer.start().catch(() => undefined);
   }
 
@@ -105,7 +105,7 @@ export class TopologyEnvironment {
     this.ports.release();
     if (this.exported !== null) this.base.disk.removeTreeSync(this.exported.directory);
     this.exported = null;
-    // The system closes a socket at the end of the turn in which it is asked to.
+    // A socket is closed only at the end of the event loop turn in which the close was requested.
     for (let turn = 0; turn < TURNS_TO_CLOSE; turn++) {
       await new Promise<void>((resolve) => this.platform.timers.endOfTurn(() => resolve()));
     }

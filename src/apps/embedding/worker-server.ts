@@ -1,7 +1,6 @@
 /**
- * The server of a test runner's worker, for `vedette/setup`. All test files that the worker runs use it, one after the
- * other. No runner tells a worker that its last file has ended, so the server is never stopped. Instead it does not keep
- * the process alive.
+ * The server of a test runner's worker, for `vedette/setup`. All test files that the worker runs use it, one after the other. No runner
+ * notifies a worker after its last file, so the server is never stopped, and must not keep the process alive.
  */
 import { moveClientsToBackground } from '../../base/platform/node/background-clients.js';
 import { createNodePlatform } from '../../base/platform/node/index.js';

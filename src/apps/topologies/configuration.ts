@@ -6,7 +6,7 @@ import { LOG_FILE } from './member.js';
 
 interface CommonConfiguration {
   readonly address: HostAndPort;
-  /** The lines about ports and TLS: values by the words before them. Default: the plain port of the address. */
+  /** The directives for ports and TLS, as values keyed by directive. Default: the plain port of the address. */
   readonly listening?: Readonly<Record<string, string>>;
   readonly directory: string;
 }
@@ -15,7 +15,7 @@ export interface ServerConfiguration extends CommonConfiguration {
   /** Null for the master. */
   readonly master: HostAndPort | null;
   readonly password: string | undefined;
-  /** Further lines. They override the lines of this function. */
+  /** Extra configuration lines, which override the generated ones. */
   readonly directives: readonly string[];
 }
 
@@ -25,7 +25,7 @@ export function serverConfiguration(server: ServerConfiguration): string[] {
     ...commonLines(server),
     'save ""',
     'appendonly no',
-    // A full synchronisation begins at once, because the start of the topology waits for it.
+    // A full resynchronization starts immediately, because the start of the topology waits for it.
     'repl-diskless-sync yes',
     'repl-diskless-sync-delay 0',
     ...(master === null ? [] : [`replicaof ${master.host} ${master.port}`]),
@@ -60,9 +60,8 @@ export function sentinelConfiguration(sentinel: SentinelConfiguration): string[]
 }
 
 /**
- * The configuration of a member for its next start, from the file that an earlier run left. The directory may have
- * been moved since.
- * @param changes values by the words before them; null removes the line
+ * Builds a member's configuration for its next start from the file that an earlier run left. The directory may have been moved since.
+ * @param changes new values, keyed by directive; null removes the line
  */
 export function resumedConfiguration(
   lines: readonly string[],
@@ -71,12 +70,12 @@ export function resumedConfiguration(
 ): string[] {
   let changed = withValue(lines, 'dir', quote(directory));
   for (const [words, value] of Object.entries(changes)) changed = withValue(changed, words, value);
-  // Removes the empty text after the last line end, which is written again.
+  // Removes the empty string after the final newline, because that newline is written again.
   while (changed[0] !== undefined && changed.at(-1) === '') changed.pop();
   return changed.filter((line) => line !== '');
 }
 
-/** The lines for values by the words before them. Null stands for no line. */
+/** Formats values that are keyed by directive as configuration lines. A null value yields no line. */
 export function linesWith(values: Readonly<Record<string, string | null>>): string[] {
   return Object.entries(values).flatMap(([words, value]) => (value === null ? [] : `${words} ${value}`));
 }

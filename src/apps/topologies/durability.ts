@@ -22,9 +22,9 @@ export function durableDirectives(isDurable: boolean | undefined, serverCount: n
 }
 
 /**
- * Null if these servers are in durable mode and all of them count as members of their group, or if they are not in
- * durable mode. Otherwise the first problem as text. Until a replica is a member, its copies of writes do not count, and while
- * the members change, the group may need a server that has just left.
+ * Returns the first problem with the membership of a durable group, or null if all these servers are members or are not in durable mode.
+ * Until a replica is a member, its acknowledgements do not count, and during a membership change the group may need a server that has just
+ * left.
  */
 export async function membershipProblem(servers: readonly Member[]): Promise<string | null> {
   for (const server of servers.filter(isDurable)) {

@@ -24,7 +24,7 @@ import { LabError } from './errors.js';
 export type { LinkRule, Party } from '../../base/platform/embedded/index.js';
 
 export const RELAY_HOST = '127.0.0.1';
-/** The beginnings of the addresses of members and of clients. */
+/** The address prefixes of members and of clients. */
 export const MEMBER_NETWORK = '127.0.1.';
 const CLIENT_NETWORK = '127.0.2.';
 
@@ -38,11 +38,11 @@ export interface Exposure {
 
 /** Sees the data of one client's connection, and returns the bytes to pass on. */
 export interface Tap {
-  /** Called when the client has sent them. */
+  /** Called with the bytes that the client has sent. */
   fromClient(bytes: Buffer): Buffer;
-  /** Called when the client gets them. */
+  /** Called with the bytes that the client is about to receive. */
   toClient(bytes: Buffer): Buffer;
-  /** The client has closed the connection, or is told that it is closed. */
+  /** Called when the client has closed the connection, or is notified of its close. */
   close(): void;
 }
 
@@ -62,10 +62,10 @@ export function connectingFrom(network: Network, sourceAddress: string): Network
   };
 }
 
-/** Gives a member of `vedette serve` its address. Its servers have the directive `bind-source-addr` for that. */
+/** Gives a member of `vedette serve` its source address. Its servers use the directive `bind-source-addr` instead. */
 export const SOURCE_ADDRESS_VARIABLE = 'VEDETTE_RELAYED_FROM';
 
-/** The platform of a process that a topology may have started as a member. */
+/** Applies the source address from the environment, in case a topology has started this process as a member. */
 export function withSourceAddress(platform: Platform): Platform {
   const address = platform.processes.environment[SOURCE_ADDRESS_VARIABLE] ?? '';
   return address === '' ? platform : { ...platform, network: connectingFrom(platform.network, address) };
@@ -74,11 +74,11 @@ export function withSourceAddress(platform: Platform): Platform {
 export class FaultNetwork {
   /** The host in the addresses of all members. */
   readonly announcedHost: string;
-  /** Makes the tap for a new connection of a client to a port; null: that connection gets none. */
+  /** Creates the tap for a new client connection to a port, or returns null to leave the connection untapped. */
   tapFor: (port: number) => Tap | null = () => null;
   private rule = OPEN_LINKS;
   private readonly parties = new Map<string, Party>();
-  /** By port. */
+  /** The relay listeners, by port. */
   private readonly listeners = new Map<number, Listener[]>();
   /** The member behind each port. */
   private readonly targets = new Map<number, HostAndPort>();
@@ -122,7 +122,7 @@ export class FaultNetwork {
     await this.listen([RELAY_HOST, ...this.outerHosts], port, member, target);
   }
 
-  /** A network whose connections to announced addresses go straight to the members, so that no fault affects them. */
+  /** Returns a network that connects straight to the members instead of their relays, so that no fault affects it. */
   bypassing(network: Network): Network {
     const direct = (address: Address): Address =>
       'port' in address && address.host === this.announcedHost
@@ -220,7 +220,7 @@ export class FaultNetwork {
         onEnd: () => back.push(null),
         onClose: () => {
           back.push(null);
-          // If the member has refused the connection, the data for it would wait for ever.
+          // Opens the pipe even if the member has refused the connection, because its queued data would otherwise wait forever.
           there.open();
         },
       },
@@ -269,7 +269,7 @@ class Pipe {
     /** True for the direction from the member back to the side that opened the connection. */
     private readonly carriesReplies: boolean,
     private isOpen = true,
-    /** Only in the direction to a client. */
+    /** Set only for the direction toward a client. */
     private readonly tap: Tap | null = null,
   ) {
     network.register(this);
@@ -280,13 +280,13 @@ class Pipe {
     return this.from === this.to ? OPEN_LINKS : this.network.currentRule;
   }
 
-  /** The target is connected. */
+  /** Called when the target is connected. */
   open(): void {
     this.isOpen = true;
     this.pump();
   }
 
-  /** @param bytes null for the end */
+  /** @param bytes null for the end of the stream */
   push(bytes: Buffer | null): void {
     const dueMs = this.network.platform.clock.monotonicMs() + this.rule.delayMs(this.from, this.to);
     this.lastDueMs = Math.max(this.lastDueMs, dueMs);
@@ -295,7 +295,7 @@ class Pipe {
     this.pump();
   }
 
-  /** Delivers all data that the present rule allows. */
+  /** Delivers all data that the current rule allows. */
   pump(): void {
     const { platform } = this.network;
     const currentRule = this.rule;

@@ -1,4 +1,4 @@
-/** Decides `data-loss-guards` for the members of a topology, which stands in for Redis unless it is asked for safety. Pure. */
+/** Decides `data-loss-guards` for the members of a topology, which behaves like Redis unless safety is requested. Pure. */
 import { ACKNOWLEDGEMENTS } from './durability.js';
 import { valueOf } from './kept-configuration.js';
 import type { Engine } from './programs.js';
@@ -9,10 +9,10 @@ const GUARDS = 'data-loss-guards';
 type Settings = Pick<TopologySettings, 'hasGuards' | 'isDurable'>;
 
 /**
- * The line for one member: its value by the word before it, where null removes the line. A member's own directives follow it and
- * override it.
- * @param serverLines the servers' own lines. Sentinels follow them too, because a guarded replica waits for its sentinels to act.
- * @param keptLines the member's file from an earlier run
+ * Returns the `data-loss-guards` setting for one member, keyed by directive; null removes the line. The member's own directives come later
+ * in the file and override it.
+ * @param serverLines the servers' extra lines. They decide for sentinels too, because a guarded replica waits for its sentinels to act.
+ * @param savedLines the member's file from an earlier run
  */
 export function guardSetting(
   { hasGuards, isDurable }: Settings,

@@ -1,13 +1,13 @@
 /** Reads and changes single lines of the configuration files that an earlier run left. Pure. */
 
-/** The value after these words in the last line that begins with them; null if there is no such line. */
+/** The value in the last line that begins with this directive; null if there is no such line. */
 export function valueOf(lines: readonly string[], words: string): string | null {
   const pattern = lineWith(words);
   return lines.map((line) => pattern.exec(line)?.[1] ?? null).findLast((value) => value !== null) ?? null;
 }
 
 /**
- * The lines with this value after these words.
+ * Returns the lines with the directive set to this value.
  * @param value null removes the line
  */
 export function withValue(lines: readonly string[], words: string, value: string | null): string[] {

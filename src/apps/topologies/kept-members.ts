@@ -1,4 +1,4 @@
-/** Reads the directory that an earlier run of a topology left. It has a folder for each member. */
+/** Reads the directory that an earlier run of a topology left. It has a subdirectory for each member. */
 import { parseClusterNodes } from '../../client/cluster-nodes.js';
 import { maxOf } from '../../base/platform/arrays.js';
 import type { Disk } from '../../base/platform/platform.js';
@@ -9,9 +9,9 @@ import { CONFIGURATION_FILE } from './member.js';
 export interface KeptMember {
   readonly directory: string;
   readonly port: number;
-  /** Whether it listens for TLS connections. */
+  /** Whether the member listens for TLS connections. */
   readonly hasTls: boolean;
-  /** The lines of its configuration file. */
+  /** The lines of the member's configuration file. */
   readonly lines: readonly string[];
 }
 
@@ -55,8 +55,9 @@ export function readKeptSentinelTopology(disk: ReadableDisk, directory: string):
 }
 
 /**
- * A promoted replica accepts writes before the sentinels have written its address to their files. If the topology ended in
- * between, a sentinel was elected in a later epoch than that of the configuration, and one more server follows no master.
+ * Finds the replica that an interrupted failover has promoted. A promoted replica accepts writes before the sentinels have saved its
+ * address. If the topology stopped in between, a sentinel was elected in a later epoch than the configuration's, and a second server has no
+ * master.
  */
 function promotedByUnfinishedFailover(
   servers: readonly KeptMember[],
@@ -100,7 +101,7 @@ export function readKeptCluster(disk: ReadableDisk, directory: string): KeptClus
   return { nodes, masterCount: masterCount.length, shards };
 }
 
-/** `server-1`, `server-2` and so on. */
+/** Reads the members of one role: `server-1`, `server-2` and so on. */
 function readMembers(disk: ReadableDisk, directory: string, role: string): KeptMember[] {
   const members: KeptMember[] = [];
   for (;;) {

@@ -40,7 +40,7 @@ export class MemberPool {
   ): Promise<Member> {
     const { closeCount } = this;
     const { address = { host: HOST, port: await this.freePort() }, password } = options;
-    // The pool may have been closed during the search for a port, and would not end this member.
+    // The pool may have been closed during the search for a port, and would then never stop this member.
     if (this.closeCount !== closeCount) throw new Error('The pool of members was closed during a start');
     const name = `member-${this.members.length + 1}`;
     const { directory = `${this.directory}/${name}` } = options;
@@ -52,7 +52,7 @@ export class MemberPool {
     return member;
   }
 
-  /** Ends all members. */
+  /** Stops all members. */
   async close(): Promise<void> {
     this.closeCount++;
     await Promise.all(this.members.map((member) => member.kill()));

@@ -28,26 +28,26 @@ export interface MemberOptions {
   readonly announced?: HostAndPort;
   /** The platform for connections to the member, if it needs TLS. */
   readonly clients?: ClientPlatform;
-  /** As text, not as bytes. */
+  /** The password as text, not as latin1 bytes. */
   readonly password?: string;
   /** The user of `password`. Default: the default user. */
   readonly username?: string;
-  /** Other users of the machine must not read its files. */
+  /** Whether the member's files must be unreadable for other users of the machine. */
   readonly isPrivate?: boolean;
   /** The process runs in a session of its own, so that Ctrl-C on the terminal does not end it. */
   readonly ownSession?: boolean;
-  /** Ends the process if this process dies without doing so. */
+  /** Kills the member's process if this process dies first. */
   readonly guard?: ProcessGuard;
   /** The member's own directory. It is created if it does not exist. */
   readonly directory: string;
   /** The initial configuration. Servers and sentinels rewrite the file. */
   readonly configuration: readonly string[];
   /**
-   * A program with its arguments, in the place of the engine and the configuration file. It has started when it accepts
-   * connections, because it may want a password or be no server.
+   * A program and its arguments to run instead of the engine with the configuration file. It counts as started when it accepts connections,
+   * because it may require a password or not be a Redis server.
    */
   readonly command?: readonly [program: string, ...args: string[]];
-  /** The command runs processes of its own. Faults hit these too, given `ownSession`, and its output goes to the log file. */
+  /** Whether the command has child processes. With `ownSession`, faults hit the children too. The command's output goes to the log file. */
   readonly isSupervisor?: boolean;
   /** Further environment variables of the process. */
   readonly environment?: Readonly<Record<string, string>>;
@@ -61,7 +61,7 @@ interface MemberEvents {
   change: [change: 'paused' | 'resumed' | 'restarted'];
 }
 
-/** Limit to the terminal output that is kept for error messages. */
+/** The maximum length of the terminal output that is kept for error messages. */
 const KEPT_OUTPUT_LENGTH = 4000;
 const CONNECTION_TIMEOUT_MS = 2000;
 /** On an overloaded machine a healthy process may get no CPU time for seconds. */
@@ -115,7 +115,7 @@ export class Member extends EventEmitter<MemberEvents> {
 
   /**
    * Empties the directory of a member that is down, and writes its initial configuration again.
-   * @param furtherLines lines to add to that configuration
+   * @param extraLines lines to add to that configuration
    */
   forgetAll(furtherLines: readonly string[] = []): void {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
@@ -180,7 +180,7 @@ export class Member extends EventEmitter<MemberEvents> {
     this.emit('change', 'resumed');
   }
 
-  /** Starts the process again with its present configuration file. A running process is killed first. */
+  /** Starts the process again with its current configuration file. A running process is killed first. */
   async restart(limitMs = defaultLimitMs(this.platform)): Promise<void> {
     if (this.child !== null) await this.kill();
     await this.start(limitMs);
@@ -208,12 +208,12 @@ export class Member extends EventEmitter<MemberEvents> {
     });
   }
 
-  /** The value after these words in the initial configuration; null if no line begins with them. */
+  /** The value of a directive in the initial configuration; null if it is absent. */
   configured(words: string): string | null {
     return valueOf(this.options.configuration, words);
   }
 
-  /** The value after these words in the present configuration file, which the process rewrites. */
+  /** The value of a directive in the current configuration file, which the process rewrites. */
   saved(words: string): string | null {
     return valueOf(
       this.platform.disk.readFileSync(this.configurationFile).toString('utf8').split('\n'),
@@ -226,7 +226,7 @@ export class Member extends EventEmitter<MemberEvents> {
     return infoFields(await this.call('INFO', section)).get(field);
   }
 
-  /** The present content of the log file, as text. */
+  /** The current content of the log file, as text. */
   readLog(): string {
     if (this.platform.disk.statusSync(this.logFile) === null) return '';
     return this.platform.disk.readFileSync(this.logFile).toString('utf8');

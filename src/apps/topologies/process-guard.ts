@@ -21,7 +21,7 @@ end() {
   for child in $(childrenOf "$1"); do end "$child"; done
 }
 for each in $running; do end "$each"; done`;
-/** The argument is the directory to remove, or empty. */
+/** The guard's shell script. Its argument is the directory to remove, or empty. */
 const SCRIPT = `
 running=''
 while read -r change pid; do
@@ -66,7 +66,7 @@ export class ProcessGuard {
     this.shell?.write(`ended ${pid}\n`);
   }
 
-  /** Sends a signal to a running process and its descendants, because a shell passes none on. */
+  /** Sends a signal to a running process and its descendants, because a shell does not forward signals. */
   signalTree(pid: number, signal: string): void {
     const args = ['-c', `running=$1 signal=$2${SIGNAL_TREES}`, 'sh', String(pid), signal.replace(/^SIG/, '')];
     this.processes.spawn(SHELL, args, {}, () => undefined);

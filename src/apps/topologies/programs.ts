@@ -1,4 +1,4 @@
-/** The programs of a topology: this package's, the stock ones, or any compatible others. */
+/** The executables of a topology: this package's, those of Redis or Valkey, or any compatible ones. */
 import { join } from 'node:path';
 import { packageRoot } from '../../base/package-files.js';
 

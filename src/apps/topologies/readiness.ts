@@ -22,7 +22,7 @@ export async function replicationProblem(
 export interface ExpectedTopology {
   readonly masterName: string;
   readonly replicas: number;
-  /** Includes the sentinel that is asked. */
+  /** The number of sentinels, including the one that is queried. */
   readonly sentinels: number;
 }
 
@@ -51,7 +51,7 @@ function unhealthy(
   if (instances.length !== count) return `${sentinel.name} knows ${instances.length} of ${count} ${role}s`;
   for (const instance of instances) {
     const fields = fieldsOf(instance);
-    // Valkey keeps this flag of the other sentinels after a failover, although it was about the former master.
+    // Valkey keeps `master_down` on the other sentinels after a failover, although the flag was about the former master.
     const flags = fields?.get('flags')?.replace(',master_down', '');
     const name = `${role} ${fields?.get('name')}`;
     if (flags !== role) return `${sentinel.name} sees ${name} as ${flags}`;

@@ -99,7 +99,7 @@ export class SentinelTopology extends Topology {
   readonly sentinels: readonly Member[];
   /** The master at the start. */
   readonly firstMaster: Member;
-  /** Null without `proxyPort`. It goes on when the members start anew. */
+  /** Null without `proxyPort`. The proxy keeps running when the members are restarted. */
   proxy: TopologyProxy | null = null;
   /**
    * The configuration epoch after a fresh start. It is greater than all earlier ones, because clients ignore an
@@ -177,7 +177,7 @@ export class SentinelTopology extends Topology {
     await this.waitReady(leftMs());
   }
 
-  /** In a durable group that was stopped, the longest history leads. That need not be the first master's. */
+  /** In a durable group that was stopped, the server with the longest history is elected, which need not be the initial master. */
   private async syncProblem(): Promise<string | null> {
     const problems = await Promise.all(
       this.servers.map((master) =>

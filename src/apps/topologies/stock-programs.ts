@@ -1,4 +1,4 @@
-/** Finds the programs of Redis and Valkey, in a directory or on the path, and asks them what they are. */
+/** Finds the executables of Redis and Valkey, in a directory or on the PATH, and identifies their product and version. */
 import type { Platform } from '../../base/platform/platform.js';
 import { hasProgram, searchPath } from '../../base/platform/search-path.js';
 import { LabError } from './errors.js';
@@ -50,7 +50,7 @@ export function findStockEngine(
 }
 
 /**
- * Reads the server's `--version`. Its name does not tell, because `redis-server` may be a link to Valkey.
+ * Identifies the product from the server's `--version`. The file name is not enough, because `redis-server` may be a link to Valkey.
  * @throws LabError NOT_STARTED if the program does not start
  */
 export function productOf({ processes }: Machine, engine: Engine): Promise<Product> {
@@ -67,7 +67,7 @@ export function productOf({ processes }: Machine, engine: Engine): Promise<Produ
   });
 }
 
-/** Whether a product is this one, in at least this version. */
+/** Whether a product has this name and at least this version. */
 export function isAtLeast(product: Product | undefined, name: string, major: number, minor: number): boolean {
   const [ownMajor = 0, ownMinor = 0] = product?.version.split('.').map(Number) ?? [];
   return product?.name === name && (ownMajor > major || (ownMajor === major && ownMinor >= minor));

@@ -9,12 +9,12 @@ import { HOST, type Topology } from './topology.js';
 
 export interface TopologyProxy {
   readonly address: HostAndPort;
-  /** How often a master behind it has changed. */
+  /** The number of master changes that the proxy has seen. */
   readonly failovers: number;
   readonly clients: number;
-  /** Lets it go over to a cluster whose nodes have started anew. */
+  /** Makes the proxy forget its cluster, so that it accepts one whose nodes were restarted without state. */
   forgetCluster(): void;
-  /** Closes its port and its connections at once. */
+  /** Closes the proxy's port and connections immediately. */
   close(): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * TLS for a topology of local processes: certificates made for it, the lines of its members' configurations, and what its
- * clients need. All members share one certificate. The files are in the folder `tls` of the topology's directory.
+ * TLS for a topology of local processes: its generated certificates, the directives for its members, and the options for its clients. All
+ * members share one certificate. The files are in the subdirectory `tls` of the topology's directory.
  */
 import type { ClientPlatform } from '../../client/connection.js';
 import { tlsNetwork } from '../../client/tls-network.js';
@@ -12,7 +12,7 @@ import { quote } from './configuration.js';
 
 /** The TLS options for clients of a topology. The names are those of Node's `tls.connect`. */
 export interface TlsCertificates {
-  /** The certificate of the authority that issued the members' certificates. */
+  /** The certificate of the CA that issued the members' certificates. */
   ca: string;
   /** A certificate for the client. The members accept clients without one as well. */
   cert: string;
@@ -24,7 +24,7 @@ const DAY_MS = 24 * 3600 * 1000;
 const VALID_DAYS = 365;
 /** Certificates of an earlier run are used again if they are valid for at least this time. */
 const LEAST_DAYS = 30;
-/** The clock of a container may be behind. */
+/** Certificates are backdated, because the clock of a container may be behind. */
 const EARLIER_DAYS = 1;
 const PUBLIC_MODE = 0o644;
 
@@ -62,7 +62,7 @@ export class TopologyTls {
     };
   }
 
-  /** Lines of a member's configuration: values by the words before them. The member speaks TLS only. */
+  /** The TLS settings of a member, keyed by directive. The member accepts only TLS. */
   directives(port: number): Readonly<Record<string, string>> {
     const { ca, cert, key } = this.serverFiles;
     return {
@@ -133,7 +133,7 @@ function hasValidFiles(
 
 function settingsOf({ ca, cert, key }: Readonly<TlsCertificates>): TlsClientSettings {
   return {
-    // A network with faults gives members addresses that the certificate does not name.
+    // Only the CA is verified, because the fault network gives members addresses that the certificate does not name.
     verification: 'authority',
     authorities: [Buffer.from(ca)],
     identity: { certificate: Buffer.from(cert), privateKey: Buffer.from(key) },

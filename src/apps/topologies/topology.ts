@@ -34,7 +34,7 @@ export interface TopologySettings {
   readonly password?: string;
   /** The logins of members whose lines come from the user's files. It replaces `password`. */
   readonly access?: Access;
-  /** The lines of those files. A failed start names the ones that caused it. */
+  /** The lines of the user's configuration files, so that the error of a failed start can name the lines that caused it. */
   readonly sources?: Sources;
   /**
    * Each master acknowledges a write only when enough replicas have it too, so that no failover loses it. All servers must be
@@ -47,8 +47,8 @@ export interface TopologySettings {
    */
   readonly isFast?: boolean;
   /**
-   * False: Vedette's members lose data where Redis does, unless they are durable or their own lines ask for safety. Absent: they
-   * have the product's default.
+   * False: Vedette's members lose data where Redis does, unless they are durable or their own directives request safety. Absent: the
+   * product's default applies.
    */
   readonly hasGuards?: boolean;
   /** All connections are TLS connections, with certificates made for this topology. */
@@ -73,7 +73,7 @@ export interface TopologySettings {
   readonly startTimeoutMs?: number;
 }
 
-/** As text. Both are absent if no login is needed. */
+/** A username and password as text. Both are absent if no login is needed. */
 export interface Login {
   readonly username?: string;
   readonly password?: string;
@@ -85,10 +85,7 @@ export type Directives = readonly string[] | ((index: number) => readonly string
 export type FindPorts = (count: number, companionDistance: number) => Promise<number[]>;
 
 export const HOST = RELAY_HOST;
-/**
- * With this line each change is written to a file before its reply, so the directory has the data however the run
- * ends.
- */
+/** With this directive each write reaches a file before its reply, so the directory has the data however the run ends. */
 export const KEEPING_DATA: readonly string[] = ['appendonly yes'];
 /** Number of attempts with other ports, if another program takes a free port first. */
 const PORT_ATTEMPTS = 3;
@@ -106,7 +103,7 @@ export abstract class Topology {
   /** Null without TLS. */
   readonly tls: TopologyTls | null;
   abstract readonly members: readonly Member[];
-  /** The guard also accepts other processes that must end with this one. */
+  /** Kills the members if this process dies. It also accepts other processes that must not outlive this one. */
   readonly guard: ProcessGuard;
   private readonly isTemporary: boolean;
   private readonly heldPorts: HeldPorts;
@@ -174,10 +171,7 @@ export abstract class Topology {
     });
   }
 
-  /**
-   * Ends all members and starts them again at the same addresses, without data and in their initial roles. Relays
-   * stay open.
-   */
+  /** Kills all members and starts them again at the same addresses, without data and in their initial roles. Relays stay open. */
   async startAnew(): Promise<void> {
     await Promise.all(this.members.map((member) => member.kill()));
     for (const member of this.members) member.forgetAll(this.linesToKeep(member));
@@ -215,9 +209,10 @@ export abstract class Topology {
   protected abstract openRelays(): Promise<void>;
 
   /**
-   * The lines that the network between the members needs in a member's configuration: values by the words before them.
+   * The settings that the fault network needs in a member's configuration, keyed by directive.
    * @param announcing the directives for the announced host
-   * @param keptLines the configuration from an earlier run. If that had a network and this run has none, null removes its lines.
+   * @param savedLines the configuration from an earlier run. If that run had a fault network and this one has none, null values remove its
+   * lines.
    */
   protected networkDirectives(
     name: string,
@@ -341,16 +336,16 @@ export function linesOf(lines: Directives | undefined, index: number): readonly 
   return typeof lines === 'function' ? lines(index) : (lines ?? []);
 }
 
-/** A list with `count` times the same engine. */
+/** A list of `count` copies of the same engine. */
 export function repeatEngine(engine: Engine, count: number): Engine[] {
   return Array.from({ length: count }, () => engine);
 }
 
 /** The path for a directory that does not exist yet. */
 export function temporaryDirectory(platform: Pick<Platform, 'processes' | 'random'>): string {
-  // The variable's names on Unix and on Windows.
+  // The variable for the temporary directory is TMPDIR on Unix and TEMP on Windows.
   const { TMPDIR, TEMP } = platform.processes.environment;
-  // On macOS it ends with a slash.
+  // On macOS TMPDIR ends with a slash.
   return `${(TMPDIR || TEMP || '/tmp').replace(/\/+$/, '')}/vedette-${platform.random.hex(12)}`;
 }
 

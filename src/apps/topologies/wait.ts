@@ -9,7 +9,7 @@ const DEFAULT_LIMIT_MS = 30_000;
 const LIMIT_VARIABLE = 'VEDETTE_WAIT_LIMIT_MS';
 
 /**
- * The time limit of a wait whose caller names none. A slow machine can set it for all its tests.
+ * The default time limit of waits. An environment variable can raise it for all tests on a slow machine.
  * @throws TypeError
  */
 export function defaultLimitMs({ processes }: Pick<Platform, 'processes'>): number {
@@ -40,7 +40,7 @@ export async function waitUntil(
     if (nowMs - startMs > limitMs) {
       throw new LabError('NOT_READY', `Not ready in ${Math.round(limitMs)} ms: ${missing}`);
     }
-    // A slow check shows a busy machine, whose members need the CPU more.
+    // Polls less often after a slow check, because the machine is busy and the members need the CPU more.
     await delay(
       platform.timers,
       Math.min(Math.max(SHORTEST_REST_MS, 2 * (nowMs - askedMs)), LONGEST_REST_MS),

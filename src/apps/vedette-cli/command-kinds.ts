@@ -30,7 +30,7 @@ export function isPrintedVerbatim(args: readonly string[]): boolean {
   );
 }
 
-/** Commands that the server answers with subscription messages, and the kinds of published messages. */
+/** Commands to which the server replies with subscription messages, and the kinds of published messages. */
 const SUBSCRIBING = ['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'];
 const MESSAGES = ['message', 'pmessage', 'smessage'];
 

@@ -12,7 +12,7 @@ export function dotFilePath(
 ): string | null {
   const named = environment[variable];
   if (named !== undefined) return named === '' || named === NO_FILE ? null : named;
-  // Windows sets the second variable.
+  // Windows sets USERPROFILE instead of HOME.
   const home = environment.HOME ?? environment.USERPROFILE;
   return home === undefined ? null : `${home}/${name}`;
 }

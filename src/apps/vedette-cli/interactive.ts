@@ -15,7 +15,7 @@ const BRIGHT = '\x1b[1;90m';
 const RESET_COLOR = '\x1b[0m';
 const ERASE_LINE = '\x1b[K';
 const CLEAR_SCREEN = '\x1b[H\x1b[2J';
-/** The duration of a command is printed from this value on. */
+/** The duration of a command is printed if it is at least this long. */
 const SLOW_MS = 500;
 
 export interface InteractiveSettings {
@@ -163,7 +163,7 @@ export class InteractiveSession {
   }
 }
 
-/** The output of `help` with the given words. */
+/** The output of `help` with the given arguments. */
 export async function helpText(helpLoader: HelpLoader, words: readonly string[]): Promise<string> {
   return words.length === 0 ? GENERAL_HELP : (await helpLoader.load()).text(words);
 }

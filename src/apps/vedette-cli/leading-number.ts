@@ -9,8 +9,8 @@ export function leadingFraction(text: string): number {
 }
 
 /**
- * Parses a whole word like C's `strtol`: leading blanks and a sign are allowed, and an empty word is 0. Returns null
- * for other text.
+ * Parses an entire argument like C's `strtol`: leading blanks and a sign are allowed, and an empty argument is 0. Returns null for other
+ * text.
  */
 export function wholeInteger(text: string): number | null {
   return /^([ \t\n\v\f\r]*[+-]?[0-9]+)?$/.test(text) ? Number(text) : null;

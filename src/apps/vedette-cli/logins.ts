@@ -1,6 +1,6 @@
 /**
- * The logins of all commands: one for servers and one for sentinels. A password comes from the command line, else from the
- * environment, and in both a file comes first. Sentinels get the servers' login unless they have their own.
+ * The logins of all commands: one for servers and one for sentinels. A password comes from the command line, or else from the environment,
+ * and in both a password file takes precedence. Sentinels get the servers' login unless they have their own.
  */
 import type { Password } from '../../client/credentials.js';
 import { watchFiles, type ChangeLog } from '../../client/watched-files.js';
@@ -36,7 +36,7 @@ export const LOGIN_FLAGS: readonly (readonly [
   ],
 ];
 
-/** Text. Without a password no AUTH is sent. */
+/** A login as text. Without a password no AUTH is sent. */
 export interface Login<Secret extends Password = string> {
   readonly username: string | undefined;
   readonly password: Secret | undefined;
@@ -54,7 +54,7 @@ type Warnings = Pick<ChangeLog, 'warning'>;
 type Machine = Pick<Platform, 'disk' | 'processes'>;
 
 export interface LoginRules {
-  /** The variable that counts if both variables for the servers are set. */
+  /** The environment variable that wins if both variables for the servers are set. */
   readonly preferred?: (typeof SERVER_VARIABLES)[number];
 }
 
@@ -76,7 +76,7 @@ export class LoginSource {
     );
   }
 
-  /** For a command that runs for long: the passwords follow their files. @throws PasswordFileError */
+  /** For long-running commands: returns logins whose passwords are reloaded when their files change. @throws PasswordFileError */
   watch(log: ChangeLog): Logins<Password> {
     const paths = [this.serverFile, this.sentinelFile].filter((file) => file !== undefined);
     if (paths.length === 0) return this.read(log);
@@ -120,7 +120,10 @@ export function loginOptions({ server, sentinel }: Logins<Password>) {
   };
 }
 
-/** The file of the flag, else that of the variable. A password on the command line comes before the variable. */
+/**
+ * The password file from the flag, or else from the environment variable. A password on the command line takes precedence over the
+ * variable.
+ */
 export function secretFile(
   { processes }: Machine,
   file: string | undefined,
@@ -154,7 +157,7 @@ function givenSecret(
   return given ?? variables.map((name) => processes.environment[name]).find(Boolean);
 }
 
-/** An empty password is a login only with a name: that of a user with `nopass`. */
+/** An empty password counts as a login only together with a username, for a user with `nopass`. */
 function loginOf(username: string | undefined, password: string | undefined): Login {
   return { username, password: password === '' && username === undefined ? undefined : password };
 }

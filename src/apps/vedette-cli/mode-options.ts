@@ -48,9 +48,7 @@ export class ModeOptions {
   hintPath = '';
   isVerbose = false;
 
-  /**
-   * Parses the option at `index`. Returns the number of words that it uses, 0 for an unknown option. @throws CliError
-   */
+  /** Parses the option at `index`. Returns the number of arguments that it consumes, 0 for an unknown option. @throws CliError */
   parseOption(args: readonly string[], index: number): number {
     const name = args[index]!;
     if (Object.hasOwn(FLAGS, name)) {

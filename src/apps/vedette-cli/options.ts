@@ -1,4 +1,4 @@
-/** Parses the command line of vedette-cli: redis-cli's options, up to `--` or the first word that is not an option. */
+/** Parses the command line of vedette-cli: redis-cli's options, up to `--` or the first argument that is not an option. */
 import type { Credentials } from '../../client/credentials.js';
 import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
@@ -46,7 +46,7 @@ export interface CliOptions {
   readonly cluster: ClusterCommandLine;
   readonly modes: ModeOptions;
   readonly tls: TlsOptions;
-  /** The remaining words: the command to send. */
+  /** The remaining arguments: the command to send. */
   command: string[];
 }
 
@@ -58,7 +58,7 @@ export type ParsedCommandLine =
 type Flag = (options: CliOptions) => void;
 type Setting = (options: CliOptions, value: string) => void;
 
-/** Node's timers take no longer time. */
+/** The maximum delay of a Node timer. */
 const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Options without a value. */
@@ -153,7 +153,7 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
   return { kind: 'run', options };
 }
 
-/** Parses `--name=value`, which the commands of `vedette` take too. Returns false for any other word. */
+/** Parses `--name=value`, which the commands of `vedette` accept too. Returns false for any other argument. */
 function parseJoinedOption(options: CliOptions, word: string): boolean {
   const [, name, value] = /^(--[^=]+)=(.*)$/s.exec(word) ?? [];
   if (name === undefined || value === undefined) return false;

@@ -24,7 +24,7 @@ export class Preferences {
     return null;
   }
 
-  /** Reads the preferences file, if there is one. @param complain called for each invalid line */
+  /** Reads the preferences file, if there is one. @param onError called for each invalid line */
   load({ disk, processes }: Pick<Platform, 'disk' | 'processes'>, complain: (problem: string) => void): void {
     const path = dotFilePath(processes, FILE_VARIABLE, DEFAULT_FILE);
     if (path === null || disk.statusSync(path)?.isFile !== true) return;

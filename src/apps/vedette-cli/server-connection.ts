@@ -53,8 +53,8 @@ export async function initializeConnection(
 }
 
 /**
- * A server does not tell before the login whether it is a sentinel, so the login for sentinels is the second attempt.
- * Returns null or the refusal.
+ * Logs in, and returns the refusal or null. A server does not reveal before the login whether it is a sentinel, so the sentinel login is
+ * the second attempt.
  */
 async function logIn(
   connection: WireConnection,
@@ -69,7 +69,7 @@ async function logIn(
   if (first !== null && first.type !== 'error') return null;
   const second = await attempt(sentinel);
   if (second !== null && second.type !== 'error') return null;
-  // A server that needs the refused login for sentinels says so at the first command.
+  // A refused sentinel login is not reported here, because a server that requires it says so at the first command.
   return first?.text ?? null;
 }
 

@@ -4,17 +4,17 @@ import type { Processes } from '../../base/platform/platform.js';
 
 type Writable<Type> = { -readonly [Name in keyof Type]: Type[Name] };
 
-/** The authority of VEDETTE_CLIENT_CACERT, which stands for `--tls --cacert FILE` in all commands that connect. */
+/** The CA file in VEDETTE_CLIENT_CACERT, which stands for `--tls --cacert FILE` in all commands that connect. */
 export function defaultAuthorityFile({ environment }: Pick<Processes, 'environment'>): string | undefined {
   return environment.VEDETTE_CLIENT_CACERT || undefined;
 }
 
 export class TlsOptions {
-  /** Without it the other options have no effect, as with redis-cli. */
+  /** Whether `--tls` was given. Without it the other TLS options have no effect, as with redis-cli. */
   isOn = false;
   readonly files: Writable<TlsFiles> = {};
 
-  /** Parses the option at `index`. Returns the number of words that it uses, 0 for an unknown option. */
+  /** Parses the option at `index`. Returns the number of arguments that it consumes, 0 for an unknown option. */
   parseOption(args: readonly string[], index: number): number {
     const name = args[index]!;
     if (name === '--tls') {

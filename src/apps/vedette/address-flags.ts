@@ -1,6 +1,6 @@
 /**
- * The ways to name servers that all commands share: URLs, redis-cli's `-h`, `-p` and `-u`, and VEDETTE_MEMBERS. Before a command
- * runs they become its member or its `--sentinel`, and its flags for the login and for TLS.
+ * The ways to name servers that all commands share: URLs, redis-cli's `-h`, `-p` and `-u`, and VEDETTE_MEMBERS. Before a command runs, they
+ * are translated into its member argument or `--sentinel`, and into its login and TLS flags.
  */
 import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
@@ -29,8 +29,8 @@ const ADDRESS_OPTIONS = ['sentinel', 'cluster', 'server'];
 const TARGET_OPTIONS = [...ADDRESS_OPTIONS, 'toFile'];
 
 /**
- * @param named the kind of instance that `-h` names. A member is the command's argument.
- * @param acceptsSentinels an address whose port is too high for a member is taken for a sentinel's
+ * @param named the kind of instance that `-h` names. A member becomes the command's argument.
+ * @param acceptsSentinels an address whose port is too high for a member is treated as a sentinel's
  */
 export function addAddressOptions(
   command: Command,
@@ -121,7 +121,7 @@ function useTyped(
   return addresses;
 }
 
-/** Reads the variables as `vedette serve` does. */
+/** Reads the member list from the environment variables, as `vedette serve` does. */
 function useListed(
   command: Command,
   { disk, processes }: Platform,
@@ -153,7 +153,7 @@ function useListed(
   return addresses;
 }
 
-/** A flag for a password comes before a URL. Servers get the login of a sentinel's URL only if they have none. */
+/** A password flag takes precedence over a URL. Servers get the login from a sentinel's URL only if they have none. */
 function useLogin(command: Command, platform: Platform, { user, password }: GivenAddress): void {
   const flags = command.opts<AddressFlags>();
   const isOnlyForSentinels =

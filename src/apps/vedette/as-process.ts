@@ -11,7 +11,7 @@ import { withSourceAddress } from '../topologies/fault-network.js';
 /** The commands that start servers, which some runtimes cannot run. */
 const SERVER_COMMANDS = ['serve', 'up', 'compare'];
 
-/** Ends the process with the status of `run`. */
+/** Exits the process with the status that `run` returns. */
 export async function runAsProcess(
   run: (platform: Platform, terminal: Terminal, args: readonly string[]) => Promise<number>,
 ): Promise<void> {
@@ -20,7 +20,7 @@ export async function runAsProcess(
   const runsServers = SERVER_COMMANDS.includes(args[0]);
   const losses = new Set<string>();
   const terminal = createNodeTerminal((error) => {
-    // A reader may have enough, as `head` does. The output of servers is only a log.
+    // EPIPE is no error, because a reader such as `head` may close the pipe early. Nor is lost output of servers, which is only a log.
     if (error.code !== 'EPIPE' && !runsServers) losses.add(systemErrorText(error));
   });
   const refusal = runsServers ? whyNoServers() : null;

@@ -1,4 +1,4 @@
-/** Reports changed passwords and certificates for a command without a log. Its standard output may be JSON. */
+/** Reports reloaded passwords and certificates for a command that has no log, and whose standard output may be JSON. */
 import type { ChangeLog } from '../../client/watched-files.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { bytesFromText } from '../../base/resp/ascii.js';

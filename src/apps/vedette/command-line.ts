@@ -44,7 +44,7 @@ export async function runCommandLine(
     return status;
   } catch (error) {
     if (error instanceof CommanderError) {
-      // Commander has already printed its message. For help its status is 0, which a health check would take for HEALTHY.
+      // Commander has already printed its message. After printing help its status is 0, which a health check would mistake for HEALTHY.
       if (error.exitCode !== 0 || !isMeantAsHost(program, args)) return error.exitCode;
       terminal.writeError('error: -h names no host here, so only the help was printed\n');
       return 1;
@@ -62,7 +62,7 @@ export async function runCommandLine(
   }
 }
 
-/** Whether more than the name of a command follows `-h`. */
+/** Whether `-h` was meant as a host option rather than help: it is followed by more than a command name. */
 function isMeantAsHost(program: Command, args: readonly string[]): boolean {
   if (!args.includes('-h') || args.includes('--help')) return false;
   const names = program.commands

@@ -18,7 +18,7 @@ export function addSentinelConfigOptions(command: Command): Command {
     );
 }
 
-/** They go to standard error, because standard output belongs to --exec or to JSON. */
+/** Prints the notes to standard error, because standard output belongs to --exec or to JSON. */
 export function printNotes(screen: Screen, notes: readonly string[]): void {
   for (const note of notes) screen.error(wrap(note, 2, 0));
 }

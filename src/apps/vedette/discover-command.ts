@@ -97,7 +97,7 @@ export function addDiscoverCommand(
       const name = given === undefined && others.length === 1 ? others[0] : wanted;
       if (others.length > 0 && !others.includes(name)) {
         screen.error(`The sentinels monitor ${others.join(', ')}. Choose one with --name.`);
-        // A watch waits, because the master may still be added.
+        // With --watch the command keeps waiting, because the master may still be added.
         if (given === undefined && !watch) return onStatus(1);
       }
       const options = {
@@ -111,7 +111,7 @@ export function addDiscoverCommand(
   );
 }
 
-/** Recognizes the instances at the addresses as `vedette status` does. Those that do not answer count as sentinels. */
+/** Identifies the instances at the addresses as `vedette status` does. Those that do not respond are treated as sentinels. */
 async function seedsAt(
   platform: Platform,
   flags: DiscoverFlags,

@@ -30,7 +30,7 @@ interface Presentation<Master extends ResolvedMaster> {
   readonly resolve: () => Promise<readonly Master[]>;
   /** Whether changes of this master are printed. */
   readonly isIncluded: (master: Master) => boolean;
-  /** Text behind the address in a single request; empty when only one master is possible. */
+  /** The text after the address, when not watching; empty when only one master is possible. */
   readonly label: (master: Master) => string;
   /** Describes the source of the information. */
   readonly origin: (master: Master) => string;

@@ -5,7 +5,7 @@ import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
 
 export const LOCAL_HOST = '127.0.0.1';
 
-/** All as text. */
+/** The fields of an address argument, as text rather than bytes. */
 export interface GivenAddress {
   /** `HOST` or `HOST:PORT`, not yet checked. */
   readonly address: string;
@@ -15,7 +15,7 @@ export interface GivenAddress {
   readonly database?: number | undefined;
 }
 
-/** @throws RangeError, which does not repeat the text, because that may have a password */
+/** @throws RangeError, whose message does not quote the text, because the text may contain a password */
 export function givenAddress(text: string): GivenAddress {
   if (!/@|:\//.test(text)) return { address: text };
   const { host = LOCAL_HOST, port, username, password, hasTls, database } = partsOf(text);
@@ -28,7 +28,7 @@ export function givenAddress(text: string): GivenAddress {
   };
 }
 
-/** A list with commas or blanks, which the password of a URL may have too. @throws RangeError */
+/** Parses a list separated by commas or spaces, which may also occur in the password of a URL. @throws RangeError */
 export function givenAddresses(text: string): GivenAddress[] {
   return text
     .split(/[\s,]+(?=rediss?:\/\/)/i)
@@ -36,7 +36,7 @@ export function givenAddresses(text: string): GivenAddress[] {
     .map(givenAddress);
 }
 
-/** The address with the login that a command uses for all of them. @throws RangeError */
+/** Returns the address whose login the command uses for all addresses. @throws RangeError */
 export function commonLogin(addresses: readonly GivenAddress[]): GivenAddress | undefined {
   const [first, ...others] = addresses.filter(({ user, password }) => (user ?? password) !== undefined);
   if (others.some(({ user, password }) => user !== first.user || password !== first.password))

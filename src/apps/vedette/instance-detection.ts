@@ -1,4 +1,4 @@
-/** Recognizes a sentinel, a server or a cluster node whose address was given in place of a member. */
+/** Detects whether an address that was given instead of a member's belongs to a sentinel, a server or a cluster node. */
 import { codeOf } from '../../base/platform/system-errors.js';
 import { isError } from '../../base/platform/is-error.js';
 import type { HostAndPort } from '../../client/address.js';
@@ -20,7 +20,7 @@ export async function hasSentinel(
   );
 }
 
-/** Only a sentinel knows the command, and most versions check its arguments before the login. */
+/** Probes with a command that only a sentinel knows. Most versions check its arguments before the login. */
 function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: number): Promise<boolean> {
   const connection = new ClientConnection(platform, { address, callTimeoutMs: timeoutMs });
   return new Promise((resolve) =>
@@ -35,14 +35,14 @@ function isSentinel(platform: ClientPlatform, address: HostAndPort, timeoutMs: n
   );
 }
 
-/** With these replies a server refuses this program, and does not tell what it is. */
+/** Error replies with which a server refuses this client without revealing its kind. */
 const REFUSAL = /^(?:NOAUTH|WRONGPASS|NOPERM|DENIED|BUSY|ERR max number of clients|ERR unknown command)/;
 /** A server that has reached maxclients resets the connection, which can discard its reply. */
 const CLOSED_BY_SERVER = ['CLOSED', 'ECONNRESET', 'EPIPE'];
 
 /**
- * The kind of a server: the mode of one that `vedette serve` does not run, `managed` for a member's server itself, or `proxy`
- * for the way to one. Null without an answer.
+ * Detects the kind of a server: its mode if `vedette serve` does not run it, `managed` for a member's server, or `proxy` for a member's
+ * proxy. Null if it does not respond.
  */
 export async function serverKind(
   platform: ClientPlatform,
@@ -63,7 +63,7 @@ export async function serverKind(
       connection.ask(['INFO', ...sections], (error, reply) => resolve(error ?? reply)),
     );
   const first = await ask('server', 'cluster', REVISION_SECTION);
-  // Before Redis 7 the command takes one section.
+  // Before Redis 7, INFO accepts only one section.
   const reply = first instanceof ReplyError && first.code === 'ERR' ? await ask() : first;
   connection.close();
   if (isError(reply)) {

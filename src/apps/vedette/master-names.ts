@@ -1,4 +1,4 @@
-/** Lists the masters of sentinels that do not know the name that a user has asked for. */
+/** Lists the master names that the sentinels know, when they do not know the name that the user requested. */
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../client/connection.js';
 import type { Credentials } from '../../client/credentials.js';
@@ -31,7 +31,7 @@ export async function namesInsteadOf(
       isKnown = true;
       closeAll();
     }
-    // The documented permissions for discovery lack MASTERS, so it is sent only when needed.
+    // The documented ACL permissions for discovery lack SENTINEL MASTERS, so it is sent only when needed.
     const masters = address === null ? await ask(connection, 'MASTERS') : null;
     return Array.isArray(masters) ? masters.flatMap((master) => fieldsOf(master)?.get('name') ?? []) : [];
   };

@@ -10,7 +10,7 @@ import { givenAddresses } from './given-address.js';
 export const SENTINEL_PORT = 26379;
 export const SERVER_PORT = 6379;
 
-/** Node's timers take little more than twice this time. */
+/** The maximum for durations, which is a little less than half of the maximum delay of a Node timer. */
 const LONGEST_TIME_MS = 999_999_999;
 
 export const ENGINE_NAMES = ['vedette', ...STOCK_NAMES] as const;
@@ -42,7 +42,7 @@ export function parseDuration(text: string): number {
   return ms;
 }
 
-/** Whether the value of a variable switches its flag off. */
+/** Whether the value of an environment variable turns its flag off. */
 export function isNo(value: string): boolean {
   return /^(|0|no|false|off)$/i.test(value);
 }
@@ -51,7 +51,7 @@ export function portNumber(text: string): number {
   return portFrom(1, text);
 }
 
-/** 0 asks for a free port. */
+/** Parses a port, where 0 means any free port. */
 export function portOrFree(text: string): number {
   return portFrom(0, text);
 }

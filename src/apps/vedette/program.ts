@@ -45,7 +45,7 @@ export function runVedette(platform: Platform, terminal: Terminal, args: readonl
     addRestoreCommands(program, platform, terminal, onStatus);
     addMigrateCommands(program, platform, terminal, onStatus);
 
-    // The subcommands exist already, so they do not inherit this.
+    // The subcommands already exist, so they do not inherit this help configuration.
     program.configureHelp({
       visibleCommands: ({ commands }) => [...commands],
       subcommandTerm: (command) => command.name(),

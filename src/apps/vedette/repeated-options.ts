@@ -1,4 +1,7 @@
-/** Commander keeps the last value of a repeated option. For an option that names data, that would silently leave some out. */
+/**
+ * Refuses repeated options that select data. Commander keeps only the last value of a repeated option, which would silently omit some of
+ * the data.
+ */
 import type { Command } from 'commander';
 
 const NAMING_DATA: ReadonlySet<string> = new Set([
@@ -6,7 +9,9 @@ const NAMING_DATA: ReadonlySet<string> = new Set([
   ...['backup', 'backup-keep', 'dir', 'config', 'sentinel-config', 'members', 'witness'],
 ]);
 
-/** Makes a command and its subcommands refuse two different values of such an option, unless it collects its values. */
+/**
+ * Makes a command and its subcommands refuse two different values for an option that selects data, unless the option collects its values.
+ */
 export function refuseRepeatedOptions(command: Command): void {
   for (const option of command.options) {
     if (!NAMING_DATA.has(option.name()) || option.description.includes('may be repeated')) continue;

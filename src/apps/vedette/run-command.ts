@@ -1,4 +1,4 @@
-/** Runs a shell command with this program's streams, and ends it when this program is asked to end. */
+/** Runs a shell command with this process's standard streams, and terminates it when this process gets a termination signal. */
 import type { Platform } from '../../base/platform/platform.js';
 import type { ProcessGuard } from '../topologies/process-guard.js';
 import { onAskedToEnd, statusOfSignal } from './signals.js';

@@ -1,4 +1,4 @@
-/** The signals that ask a command of `vedette` to end. */
+/** The signals that terminate a command of `vedette`. */
 import type { Platform } from '../../base/platform/platform.js';
 
 const SIGNAL_STATUS = 128;
@@ -17,9 +17,9 @@ export function statusOfSignal(signal: NodeJS.Signals): number {
 }
 
 /**
- * Calls back at each signal that asks this process to end. Returns a function that stops listening. The end of the
- * package manager that runs this process as a script counts as SIGHUP.
- * @param onHangUp gets a real SIGHUP instead. A service outlives its terminal and the rotation of its log.
+ * Calls back at each termination signal. Returns a function that stops listening. The exit of a package manager that runs this process as a
+ * script counts as SIGHUP.
+ * @param onHangUp handles a real SIGHUP instead, because a service must survive the loss of its terminal and log rotation.
  */
 export function onAskedToEnd(
   platform: Pick<Platform, 'processes'>,
@@ -36,7 +36,7 @@ export function onAskedToEnd(
   return () => stops.forEach((stop) => stop());
 }
 
-/** Resolves at the first such signal. Later signals have no effect, because they must not interrupt the cleanup. */
+/** Resolves at the first termination signal. Later signals have no effect, because they must not interrupt the cleanup. */
 export function untilAskedToEnd(platform: Pick<Platform, 'processes'>, onHangUp?: () => void): Promise<void> {
   return new Promise((resolve) => {
     onAskedToEnd(platform, () => resolve(), onHangUp);

@@ -1,4 +1,4 @@
-/** The options by which `vedette status`, `load`, `history` and `watch` name a topology and get into its members. */
+/** The options with which `vedette status`, `load`, `history` and `watch` name a topology and log in to its members. */
 import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
 import type { HostAndPort } from '../../client/address.js';
@@ -26,12 +26,12 @@ export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly timeout: number;
 }
 
-/** A topology to look at. */
+/** The topology to inspect, and the means to connect to it. */
 export interface Access {
   /** The platform for connections to the members. */
   readonly machine: Platform;
   readonly target: Target;
-  /** The words that begin a command of vedette-cli for these members. */
+  /** The leading arguments of a vedette-cli command for these members. */
   readonly cli: readonly string[];
   /** The reports of the members of `vedette serve`, if the command names one. */
   readonly reports?: readonly Report[];
@@ -53,7 +53,7 @@ export function addTargetOptions(command: Command, platform: Platform): Command 
 }
 
 /**
- * @param absentMember whether a member that does not answer is an error, or a state to be shown
+ * @param absentMember whether a member that does not respond is an error, or a state to be shown
  * @throws TlsFileError, PasswordFileError, ServeError
  */
 export async function accessFrom(
@@ -104,7 +104,8 @@ export async function accessByAddress(
     (mode, index) => (mode === 'standalone' || mode === 'refusing') && addresses[index].port === SERVER_PORT,
   );
   if (isUsualServer && (await areSentinels(sentinels))) return accessToSeeds(platform, flags, sentinels);
-  // A forwarded port of a dead member closes connections too, so only a command that ends at once takes it for a server.
+  // A forwarded port of a dead member also closes connections, so only a one-shot command interprets a closed connection as a server at
+  // maxclients.
   const mayBeFull = absentMember === 'show' && modes.includes('closing');
   if (modes.includes('standalone') || modes.includes('refusing') || mayBeFull) {
     const direct = accessToSeeds(platform, flags, addresses);
@@ -151,7 +152,7 @@ export async function accessToMembers(
     reports = await firstReports(access, names, flags.timeout);
   } catch (error) {
     if (absentMember === 'fail' || !(error instanceof ServeError) || error.code !== 'NO_ANSWER') throw error;
-    // The servers may answer although no member does.
+    // The servers may respond although no member does.
     const list = { names, witnesses: [], isCluster: false };
     const target = { ...targetOfMembers(list, access.credentials), ...common };
     return { machine: access.machine, target, cli, absence: error.message };
@@ -173,7 +174,10 @@ function typedWords(platform: Platform, program: string): string[] {
   return typedCommand(platform, program).split(/(?<=^npx) /);
 }
 
-/** A password from the command line is not printed, so vedette-cli asks for it. It reads the variable for servers by itself. */
+/**
+ * A password from the command line is not printed, so vedette-cli prompts for it. vedette-cli reads the environment variable for servers by
+ * itself.
+ */
 function loginWords(flags: LoginFlags): LoginWords {
   const wordsOf = (user?: string, password?: string, file?: string): string[] => [
     ...(user === undefined ? [] : ['--user', user]),
@@ -185,7 +189,7 @@ function loginWords(flags: LoginFlags): LoginWords {
   return { server, sentinel: sentinel.length === 0 ? server : sentinel };
 }
 
-/** The words around a command of `vedette` that this operator can paste. */
+/** The arguments before and after an admin command of `vedette`, so that the operator can paste it. */
 export function orderWords(platform: Platform, flags: LoginFlags & TlsFlags): OrderWords {
   return { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
 }
@@ -198,7 +202,7 @@ function orderOptions(flags: LoginFlags & TlsFlags): string[] {
   ];
 }
 
-/** @param keyOption the programs have different names for it */
+/** @param keyOption the name of the private key's option, which differs between the executables */
 function tlsOptions(
   { tls, cacert, cacertdir, cert, certKey, sni, insecure }: TlsFlags,
   keyOption: string,

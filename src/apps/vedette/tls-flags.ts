@@ -13,7 +13,7 @@ export interface TlsFlags {
   readonly certKey?: string;
   readonly sni?: string;
   readonly insecure?: true;
-  /** The start of these options' names, if a command has two sets of them. */
+  /** The prefix of the TLS options' names, if a command has two sets of them. */
   readonly tlsOptionPrefix?: string;
 }
 

@@ -57,15 +57,15 @@ export function commonVariables({ directory, password, tls }: Topology): Variabl
   };
 }
 
-/** Empties the variables of this program's own environment, because they may name a real deployment. */
+/** Clears the address variables inherited from this process's environment, because they may name a real deployment. */
 export function withoutInherited(environment: Readonly<Record<string, string | undefined>>): Variables {
   const names = Object.keys(environment).filter((name) => name.startsWith('VEDETTE_'));
   return Object.fromEntries(names.map((name) => [name, '']));
 }
 
 /**
- * The values for `REDIS_URL`, and for the inherited variables with addresses that this topology does not set. They may name a real
- * deployment, which a test would then empty. A URL that names the topology stays, with its scheme and its database.
+ * Overrides `REDIS_URL`, and the inherited address variables that this topology does not set, because they may name a real deployment,
+ * which a test would then flush. A URL that already names the topology is kept, with its scheme and database.
  */
 export function redirectedVariables(
   environment: Readonly<Record<string, string | undefined>>,

@@ -44,7 +44,7 @@ export interface OtherLines {
 }
 
 export interface LoadedLines extends OtherLines {
-  /** The last line of each directive. */
+  /** The last line that sets each directive. */
   readonly places: ReadonlyMap<DirectiveName, ConfigLine>;
 }
 
@@ -60,7 +60,7 @@ const RETIRED: ReadonlySet<string> = new Set([
 
 /**
  * Reads all sources into `config`.
- * @param onMistake gets each mistake, and the reading goes on; by default the first one is thrown
+ * @param onError receives each error, and the reading continues; by default the first error is thrown
  * @throws {ConfigFileError} when a line cannot be accepted
  * @throws {ConfigFileUnreadable} when a file cannot be read
  */
@@ -166,7 +166,10 @@ class ConfigReader implements LoadedLines {
     return newerLineProblem(name) ?? 'Bad directive or wrong number of arguments';
   }
 
-  /** CONFIG REWRITE of other servers copies an included password into the main file, and so does ours after CONFIG SET. */
+  /**
+   * Warns when a password from an included file is overridden. CONFIG REWRITE of other servers copies an included password into the main
+   * file, and so does ours after CONFIG SET.
+   */
   private warnOfOverriddenPassword(name: DirectiveName, line: ConfigLine): void {
     const earlier = this.places.get(name);
     if (earlier === undefined || !this.config.isSensitive(name) || earlier.words[1] === line.words[1]) return;
@@ -202,7 +205,7 @@ class ConfigReader implements LoadedLines {
     return null;
   }
 
-  /** A start names no line for these mistakes, as in Redis. */
+  /** The line to name for an error when the configuration is only tested. A real start names no line for these errors, as in Redis. */
   private placeInTest(name: DirectiveName): ConfigLine | null {
     return this.onMistake === null ? null : (this.places.get(name) ?? null);
   }
@@ -238,8 +241,8 @@ class ConfigReader implements LoadedLines {
 }
 
 /**
- * In a file, a directive of several words may have them all in one quoted word (`save "3600 1"`), as in CONFIG SET.
- * An empty word stays as it is, because it means "none".
+ * In a file, a directive with several arguments may have them all in one quoted string (`save "3600 1"`), as in CONFIG SET. An empty
+ * argument stays as it is, because it means "none".
  */
 function wordsOfLine(name: string, words: readonly string[]): readonly string[] {
   const [only = ''] = words;

@@ -35,7 +35,7 @@ const SENTINEL_ALIASES: Readonly<Record<string, string>> = {
   'primary-reboot-down-after-period': 'master-reboot-down-after-period',
 };
 
-/** The least number of words in a sentinel's line about a master. `sentinel myid x` has fewer. */
+/** The minimum number of arguments in a sentinel's line about a master. `sentinel myid x` has fewer. */
 const MASTER_LINE_WORDS = 4;
 
 /**
@@ -63,7 +63,7 @@ export function composeConfigText(config: ServerConfig, oldText: string, force =
 
 interface OldText {
   readonly old: string;
-  /** The file has only this text, and the text is on disk. */
+  /** Whether the file contains only this text, and the text is on disk. */
   readonly isDurable: boolean;
   /** The reason if the file cannot be read. */
   readonly problem: string | null;
@@ -73,7 +73,7 @@ export class ConfigWriter {
   /** The callbacks of the write in progress, and of the next one. */
   private writing: RewriteCallback[] | null = null;
   private waiting: RewriteCallback[] = [];
-  /** The next write has every directive. */
+  /** Whether the next write must include every directive. */
   private isForced = false;
   /**
    * The file's text may not be durable: its write failed, or another process wrote it. The next rewrite then writes
@@ -100,13 +100,13 @@ export class ConfigWriter {
     return this.writing !== null;
   }
 
-  /** Calls back when all requested writes are done; at once if there are none. */
+  /** Calls back when all requested writes are done; immediately if there are none. */
   whenIdle(callback: () => void): void {
     if (this.writing === null) callback();
     else (this.waiting.length > 0 ? this.waiting : this.writing).push(() => callback());
   }
 
-  /** Rewrites the file and returns when it is on disk. No asynchronous write may be under way. */
+  /** Rewrites the file and returns when it is on disk. No asynchronous write may be in progress. */
   rewriteSync(force = false): string | null {
     const path = this.config.filePath;
     if (path === null) return NO_FILE;

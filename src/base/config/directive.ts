@@ -13,7 +13,7 @@ export type Parsed<Value> = { readonly value: Value } | { readonly refusal: stri
 export interface ParseContext<Value> {
   /** The current value. */
   readonly present: Value;
-  /** An earlier line of the same load has set this directive. `save` lines add up. */
+  /** Whether an earlier line of the same load has set this directive. `save` lines accumulate. */
   readonly repeated: boolean;
   /** The value comes from a file or the command line, not from CONFIG SET. */
   readonly atStart: boolean;
@@ -30,17 +30,17 @@ export interface RewriteLine {
 
 /** Converts the text of a directive to a value and back. */
 export interface ValueType<Value> {
-  /** True for any number of words, false for exactly one. In a file, a single word is split at its blanks. */
+  /** True for any number of arguments, false for exactly one. In a file, a single argument is split at its spaces. */
   readonly severalWords: boolean;
   /** The value is one word of a fixed list. */
   readonly isChoice?: boolean;
   parse(words: readonly string[], context: ParseContext<Value>): Parsed<Value>;
   /** The reply of CONFIG GET, which `parse` accepts. */
   format(value: Value): string;
-  /** The text that `parse` turns into the same value. Needed by types whose reply leaves out a part, as Redis's does. */
+  /** Formats the value so that `parse` restores it exactly. Needed by types whose CONFIG GET reply omits a part, as Redis's does. */
   formatWhole?(value: Value): string;
   equals(a: Value, b: Value): boolean;
-  /** The words of a line that cancels earlier lines. Needed by types whose value can be written as no line at all. */
+  /** The arguments of a line that cancels earlier lines. Needed by types whose value can be written as no line at all. */
   readonly clearingWords?: string;
   /** Further lines add to the value instead of replacing it. */
   readonly linesAddUp?: boolean;
@@ -59,13 +59,16 @@ export type Effect = 'full' | 'none';
 export interface Traits {
   /** The second name, older or newer. Files, CONFIG GET and CONFIG SET accept both names. */
   readonly alias?: string;
-  /** CONFIG GET lists the alias only by its exact name, because tools for Redis 7.2 do not know that it is immutable. */
+  /**
+   * CONFIG GET lists the alias only when it is requested by its exact name, because tools for Redis 7.2 do not know that the directive is
+   * immutable.
+   */
   readonly hidesAlias?: boolean;
   /** Can only be set at start. */
   readonly immutable?: boolean;
-  /** CONFIG GET lists it only by its exact name, not by a pattern. A directive of this server's own is never hidden. */
+  /** CONFIG GET lists the directive only by its exact name, not by a pattern. Directives specific to Vedette are never hidden. */
   readonly hidden?: boolean;
-  /** `CONFIG GET *` leaves it out, because tools for Redis set all listed directives that they do not know to be immutable. */
+  /** `CONFIG GET *` omits the directive, because tools for Redis set all listed directives that they do not know to be immutable. */
   readonly isLeftOutOfAll?: boolean;
   /** Only a member of `vedette serve` sets it, at its own server. The reference and the samples omit it. */
   readonly isInternal?: boolean;
@@ -75,15 +78,15 @@ export interface Traits {
   readonly deniedWhileLoading?: boolean;
   /** MONITOR, SLOWLOG and logs do not show the value. */
   readonly sensitive?: boolean;
-  /** CONFIG SET of the present value applies it again: it names a file whose content may have changed. */
+  /** CONFIG SET applies even an unchanged value, because the directive names a file whose content may have changed. */
   readonly appliesAgain?: boolean;
   /** `full` when absent. */
   readonly effect?: Effect;
   /** Returns the part of a value that has no effect, such as some of its letters; empty if there is none. */
   readonly ineffectivePart?: (value: string) => string;
   /**
-   * Redis 7.2 does not know it, and perhaps only one of Redis 8.8 and Valkey 9.1 does. A rewritten file has no line with
-   * the default value, so that the file suits as many servers as possible.
+   * Redis 7.2 does not know the directive, and perhaps only one of Redis 8.8 and Valkey 9.1 does. A rewritten file has no line with the
+   * default value, so that the file suits as many servers as possible.
    */
   readonly isRecent?: boolean;
   /**

@@ -5,11 +5,11 @@ import { isUtf8 } from './file-text.js';
 import { withoutPasswords } from './hidden-passwords.js';
 import { REDIS_VERSION } from './version.js';
 
-/** A line of the configuration and its place. */
+/** A line of the configuration and its location. */
 export interface ConfigLine {
-  /** The words of the line, the first one in lower case. */
+  /** The arguments of the line, the first one in lower case. */
   readonly words: readonly string[];
-  /** The line without surrounding blanks. */
+  /** The line without surrounding spaces. */
   readonly text: string;
   /** Starts at 1. Standard input and the command line continue the numbers of the main file. */
   readonly lineNumber: number;
@@ -42,10 +42,7 @@ export class ConfigFileError extends Error {
   }
 }
 
-/**
- * Decodes bytes of the file for display. Bytes that are not UTF-8 are taken for latin1, which resembles most old
- * encodings.
- */
+/** Decodes bytes of the file for display. Bytes that are not UTF-8 are treated as latin1, which resembles most old encodings. */
 function asTyped(bytes: string): string {
   return isUtf8(bytes) ? textFromBytes(bytes) : bytes;
 }

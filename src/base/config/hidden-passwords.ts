@@ -1,4 +1,7 @@
-/** For errors that repeat a user's words: hides the login of a URL, and the value of a misspelled or misplaced option for a password. */
+/**
+ * Redacts passwords in error messages that quote user input: the login of a URL, and the value of a misspelled or misplaced password
+ * option.
+ */
 export function withoutPasswords(message: string): string {
   return message
     .replace(/(:\/\/|\brediss?:\/{0,2}).*@/gi, '$1***@')

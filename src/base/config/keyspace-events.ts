@@ -93,7 +93,7 @@ export function keyspaceEvents(traits: Traits = {}): Directive<number> {
     type: {
       severalWords: false,
       parse,
-      // Stock servers do not show `n` beside `A`. A rewritten file keeps it, because `A` does not include it.
+      // Redis and Valkey do not show `n` next to `A`. A rewritten file keeps `n`, because `A` does not include it.
       format: (bits) => format((bits & ALL) === ALL ? bits & ~KeyspaceEvents.NewKey : bits),
       formatWhole: format,
       equals: (a, b) => a === b,

@@ -1,4 +1,4 @@
-/** Names the configuration of newer stock servers that this server refuses, and says what to do about it. */
+/** Recognizes configuration of newer Redis and Valkey versions that this server refuses, and says what to do about it. */
 import { toLowerAscii } from '../resp/ascii.js';
 import { refused, type Directive } from './directive.js';
 
@@ -12,7 +12,7 @@ const OF_VALKEY: ReadonlySet<string> = new Set([
   ...['tls-alt-cert-file', 'tls-alt-key-file'],
 ]);
 
-/** Why a line is refused that begins with this lower-case name; null if it is not known from a newer server. */
+/** The reason for refusing a line that begins with this lower-case name; null if it is not a known directive of a newer server. */
 export function newerLineProblem(name: string): string | null {
   if (name === 'role') return NO_ROLES;
   return OF_VALKEY.has(name)
@@ -25,7 +25,7 @@ export function isRoleRule(rule: string): boolean {
   return /^role=/i.test(rule);
 }
 
-/** Refuses the values that Valkey 9.2 has added to a directive, with the step that replaces them. */
+/** Refuses the values that Valkey 9.2 has added to a directive, with advice on what to use instead. */
 export function withoutNewerValues<Value>(
   { type, ...directive }: Directive<Value>,
   values: readonly string[],

@@ -13,7 +13,7 @@ export class PasswordFileError extends Error {
 const COMMENT = /^\s*(#|\/\/|;)/;
 
 /**
- * A line that shows nothing is no password, and a byte order mark is no part of one. The warnings name lines, and never quote them.
+ * Reads the passwords. Blank lines and byte order marks are ignored. Warnings give line numbers, and never quote a line.
  * @throws PasswordFileError
  */
 export function readPasswordFile(
@@ -31,7 +31,7 @@ export function readPasswordFile(
   if ('refusal' in text) throw new PasswordFileError(`${path} ${text.refusal}`);
   const lines = decodeEscaping(text.value)
     .split('\n')
-    // Files that were joined have a mark in a later line.
+    // Concatenated files can have a byte order mark in a later line.
     .map((line, index) => ({ password: line.replace(/^\ufeff/, ''), place: `${path}, line ${index + 1}` }))
     .filter(({ password }) => /[^\s\p{Cf}\p{Cc}]/u.test(password));
   for (const { password, place } of lines) {

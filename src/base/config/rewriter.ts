@@ -34,7 +34,7 @@ const SPACE = 0x20;
 
 /** The prefix of lines that could not be parsed. They have no effect, but stay in the file. */
 const NOT_UNDERSTOOD = '# ??? ';
-/** Words without quotes and control characters, with one blank between them. */
+/** Matches arguments without quotes and control characters, separated by single spaces. */
 const PLAIN_WORDS = /^[!#-&(-~]+(?: [!#-&(-~]+)*$/;
 
 /**
@@ -97,7 +97,8 @@ function readOldFile(text: string, optionOfLine: OptionOfLine): OldFile {
       file.keep(line, line.startsWith(ANNOTATION) ? ANNOTATION : null);
       continue;
     }
-    // Most lines have only plain words, and a sentinel with hundreds of masters reads thousands for each vote.
+    // A fast path, because most lines have only plain arguments, and a sentinel with hundreds of masters parses thousands of lines for each
+    // vote.
     const words = PLAIN_WORDS.test(line) ? line.split(' ') : (splitWords(line) ?? []);
     if (words.length > 0) words[0] = toLowerAscii(words[0]);
     const option = words.length === 0 ? null : optionOfLine(words);
@@ -107,7 +108,7 @@ function readOldFile(text: string, optionOfLine: OptionOfLine): OldFile {
   return file;
 }
 
-/** Removes blanks, tabs, carriage returns and line feeds from both ends of a line. */
+/** Removes spaces, tabs, carriage returns and line feeds from both ends of a line. */
 export function trimLine(line: string): string {
   const isTrimmed = line.charCodeAt(0) > SPACE && line.charCodeAt(line.length - 1) > SPACE;
   return isTrimmed ? line : line.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, '');

@@ -1,8 +1,8 @@
 /**
- * Whose each directive is under `vedette serve`.
+ * The scope of each directive under `vedette serve`.
  *
- * - `group`: CONFIG SET changes it at all members, for good. A directive that is not named here is the group's.
- * - `machine`: CONFIG SET changes it at one server, until that server restarts.
+ * - `group`: CONFIG SET changes it on all members, permanently. This is the scope of every directive that is not listed here.
+ * - `machine`: CONFIG SET changes it on one server, until that server restarts.
  * - `member`: the members depend on it, so CONFIG SET refuses a change.
  */
 import type { DirectiveName } from './directives/index.js';
@@ -11,7 +11,7 @@ export type Scope = 'group' | 'machine' | 'member';
 
 type Ways = Readonly<Partial<Record<DirectiveName, string>>>;
 
-/** The directives that a member sets itself, each with the flag or directive to use in its place. `--config` must not have them. */
+/** The directives that a member sets itself, each with the flag or directive to use instead. `--config` must not contain them. */
 export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   port: '--members',
   'tls-port': '--cert',
@@ -62,7 +62,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
   'shutdown-on-sigint': 'shutdown-timeout',
 } satisfies Ways;
 
-/** A member overrides these in `--config` too, but releases have accepted such lines. */
+/** A member also overrides these directives, but tolerates them in `--config`, because earlier releases accepted such lines. */
 const OVERRIDDEN: Ways = {
   'replica-refuse-empty-master': '--members',
   'cluster-announce-ip': '--members',
@@ -75,7 +75,10 @@ const OVERRIDDEN: Ways = {
   'cluster-allow-replica-migration': '--members',
 };
 
-/** A wrong value cuts a member off or stops failovers. In `--config` it reaches one member at a time. */
+/**
+ * Directives that only `--config` may set, because a wrong value cuts a member off or stops failovers, and `--config` reaches one member at
+ * a time.
+ */
 const ONLY_IN_FILE: readonly DirectiveName[] = [
   'aof-resume-replication',
   'bind-source-addr',

@@ -1,10 +1,10 @@
 /**
- * The configuration of one server. Every directive is a plain property. Its value can change at start, by CONFIG SET
- * (all or nothing), and by the server itself.
+ * The configuration of one server. Every directive is a plain property. Its value can change at start, by CONFIG SET (all or nothing), and
+ * by the server itself.
  *
- * The directives are declared in directives/. This file names one only where a mode or the operating system changes
- * its value. A part of the server reads a directive when it needs the value. A part that derives state from directives
- * follows them ({@link ServerConfig.follow}), so the same function makes that state at the start and after each change.
+ * The directives are declared in directives/. This file names one only where a mode or the operating system changes its value. A component
+ * reads a directive when it needs the value. A component that derives state from directives subscribes to them
+ * ({@link ServerConfig.follow}), so the same function builds that state at the start and after each change.
  */
 
 import { pushAll } from '../platform/arrays.js';
@@ -25,7 +25,7 @@ export type WorkingDirectory = Pick<Processes, 'workingDirectory' | 'changeDirec
 /** A sentinel has another default port and no protected mode. */
 export type ConfigMode = 'server' | 'sentinel';
 
-/** Brings a part into line with the values. It sees only the directives that it follows, so it cannot miss a change. */
+/** Applies the values of directives to a component. It sees only the directives that it follows, so it cannot miss a change. */
 export type Follower<Name extends DirectiveName> = (values: Readonly<Pick<ConfigValues, Name>>) => void;
 
 /**
@@ -39,7 +39,7 @@ export type Applier = (changed: ReadonlySet<DirectiveName>, done: (problem: stri
 export interface SetPermissions {
   /** `enable-protected-configs` allows this client to change protected directives. */
   readonly protectedAllowed: boolean;
-  /** A dataset is being loaded. */
+  /** Whether a dataset is being loaded. */
   readonly loading: boolean;
 }
 
@@ -94,7 +94,7 @@ function failure(argument: string, reason: string): string {
   return `ERR CONFIG SET failed (possibly related to argument '${argument}') - ${reason}`;
 }
 
-/** CONFIG SET has all words in one argument, separated by single blanks. */
+/** CONFIG SET passes all arguments of a directive in one string, separated by single spaces. */
 function wordsOfValue(directive: Directive<unknown>, value: string): string[] {
   if (!directive.type.severalWords) return [value];
   return value === '' ? [] : value.split(' ');
@@ -136,7 +136,7 @@ export class ServerConfig {
   }
 
   /**
-   * Sets a directive at start, including immutable ones, before any part follows it.
+   * Sets a directive at start, including immutable ones, before any component follows it.
    * @param name any name, in any case
    * @param isIncluded true for a line of an included file
    * @returns the reason for a refusal, or null
@@ -154,23 +154,23 @@ export class ServerConfig {
   }
 
   /**
-   * Stores a value that the server has changed itself: the master's address after REPLICAOF, or a password set by an
-   * ACL command. No follower is called, because the caller applies the change.
+   * Stores a value that the server has changed itself: the master's address after REPLICAOF, or a password set by an ACL command. No
+   * subscriber is called, because the caller applies the change.
    */
   assign<Name extends DirectiveName>(name: Name, value: ConfigValues[Name]): void {
     this.settable[name] = value;
   }
 
-  /** Calls `follower` now, and once after each CONFIG SET that changes any of these directives. */
+  /** Calls `subscriber` now, and once after each CONFIG SET that changes any of these directives. */
   follow<Name extends DirectiveName>(names: readonly Name[], follower: Follower<Name>): void {
     this.followers.push({ names: new Set(names), follower });
     follower(this.values);
   }
 
   /**
-   * Registers the function that applies changes of these directives and can refuse them. Only for a resource that the
-   * start acquires as a step of its own, which can fail: a port, a certificate, the log. Use {@link follow} otherwise.
-   * @param options.takesTime the applier may call back after it has returned
+   * Registers the function that applies changes of these directives and can refuse them. Only for a resource that is acquired in a separate
+   * start-up step that can fail: a port, a certificate, the log. Use {@link follow} otherwise.
+   * @param options.isAsync the applier may call back after it has returned
    */
   applyWith(
     names: readonly DirectiveName[],
@@ -218,7 +218,7 @@ export class ServerConfig {
     return [...matches];
   }
 
-  /** The text with which CONFIG SET restores the present value. CONFIG GET may show less. */
+  /** The text with which CONFIG SET restores the current value. CONFIG GET may show less. */
   wholeText(name: DirectiveName): string {
     const { type }: Directive<unknown> = DIRECTIVES[name];
     return type.formatWhole?.(this.settable[name]) ?? type.format(this.settable[name]);
@@ -229,13 +229,13 @@ export class ServerConfig {
     return [...this.includedValues.keys()];
   }
 
-  /** The reason why CONFIG SET would not parse a value; null if it would. Not for `dir`, whose parser enters the folder. */
+  /** The reason why CONFIG SET would not parse a value; null if it would. Not for `dir`, whose parser changes the working directory. */
   problemOfValue(name: string, value: string): string | null {
     const parsed = this.parseValue(name, value);
     return 'refusal' in parsed ? parsed.refusal : null;
   }
 
-  /** The value that CONFIG SET would give a directive. Not for `dir`, whose parser enters the directory. */
+  /** The value that CONFIG SET would give a directive. Not for `dir`, whose parser changes the working directory. */
   parseValue(name: string, value: string): Parsed<unknown> {
     const found = BY_NAME.get(toLowerAscii(name));
     if (found === undefined) return { refusal: 'unknown directive' };

@@ -21,7 +21,7 @@ function equalLists<Item>(a: readonly Item[], b: readonly Item[]): boolean {
   return a.length === b.length && a.every((item, index) => item === b[index]);
 }
 
-/** A single empty word means no words. */
+/** A single empty argument means no arguments. */
 function withoutEmpty(words: readonly string[]): readonly string[] {
   return words.length === 1 && words[0] === '' ? [] : words;
 }
@@ -90,7 +90,7 @@ export function bindAddresses(
       severalWords: true,
       parse: (words) => {
         if (words.length > MOST_BIND_ADDRESSES) return refused('Too many bind addresses specified.');
-        // A single word of a file is split again, so quotes would not keep such an address together.
+        // A single argument in a file is split again, so quotes would not keep an address with spaces together.
         if (words.some((word) => /[\0- "']/.test(word))) return refused('Invalid bind address');
         return accepted([...withoutEmpty(words)]);
       },

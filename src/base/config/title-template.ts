@@ -20,7 +20,7 @@ function isTitleVariable(name: string): name is TitleVariable {
 
 /**
  * Expands a template.
- * @returns the title without surrounding blanks, or null if the template is malformed or has an unknown variable
+ * @returns the title without surrounding spaces, or null if the template is malformed or has an unknown variable
  */
 export function expandTitleTemplate(
   template: string,

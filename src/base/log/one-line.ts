@@ -2,7 +2,7 @@
 import { quoteBytes } from '../resp/ascii.js';
 import { StringBuilder } from '../resp/string-builder.js';
 
-/** The tab is harmless. The others end a line for some reader, or control a terminal. */
+/** All control characters except the harmless tab. They end a line for some readers, or control a terminal. */
 const CONTROL_CHARACTERS = /[\0-\x08\n-\x1f\x7f]/g;
 
 /** Writes control characters as `\n`, `\r` or `\xHH`. */

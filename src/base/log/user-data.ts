@@ -1,11 +1,11 @@
 /**
- * `hide-user-data-from-log`. The same texts also go to clients, so they are redacted only as they are logged. A message must therefore
- * name a key as `key "quoted"` or `key 'raw'`.
+ * Implements `hide-user-data-from-log`. The same texts also go to clients, so they are redacted only when they are logged. A message must
+ * therefore name a key as `key "quoted"` or `key 'raw'`.
  */
 const REDACTED = '*redacted*';
 /** A raw key may contain quotes, so it ends at the last one. */
 const KEY = /\b(key )(?:"(?:[^"\\]|\\.)*"|'.*')/gis;
-/** Texts of Redis that end with arguments or a key. */
+/** Matches Redis's messages that end with arguments or a key. */
 const ARGUMENTS = /(with args beginning with: |NOGROUP |skipping empty key: ).*/s;
 
 export function withoutUserData(text: string): string {

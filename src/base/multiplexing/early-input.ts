@@ -1,10 +1,16 @@
-/** The input of a virtual connection that has passed earlier input on another subflow. The connection's window limits the amount. */
+/**
+ * Buffers the input of a virtual connection that has arrived out of order, by overtaking earlier input on another subflow. The connection's
+ * window limits the amount.
+ */
 import { DEFAULT_KNOBS } from '../platform/knobs.js';
 import { LARGEST_WINDOW_BYTES } from './frames.js';
 import { Inbox, type MemoryAccount } from './inbox.js';
 import { SUBFLOW_COUNT } from './subflow.js';
 
-/** At least each second change of the subflow comes with long output, so no window holds so many runs. */
+/**
+ * An upper bound on the runs in flight. At least every second switch of subflow comes with long output, so no window can hold this many
+ * runs.
+ */
 const MOST_RUNS = (4 * LARGEST_WINDOW_BYTES) / DEFAULT_KNOBS.linkShortDataBytes;
 const BLOCK_BYTES = 256;
 
@@ -33,7 +39,7 @@ export class EarlyInput {
     return ++this.count <= MOST_RUNS;
   }
 
-  /** The run that the next frames of a subflow belong to, if it has to wait. */
+  /** The run to which the next frames of a subflow belong, if that run is still waiting for earlier input. */
   lastOf(subflowIndex: number): Run | undefined {
     return this.runs[subflowIndex].at(-1);
   }

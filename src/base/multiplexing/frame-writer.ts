@@ -6,21 +6,21 @@ import { Frame, HEADER_BYTES, writeHeader } from './frames.js';
 
 const FIRST_CAPACITY_BYTES = 4096;
 /**
- * On AMD's Zen 3 a long copy takes 17 times as long if its target is 1 to 31 bytes further into a page than its source. Large
- * buffers tend to begin at the same place in their pages, and a header adds 8 bytes.
+ * An offset that keeps copies fast. On AMD's Zen 3 a long copy takes 17 times as long if its target is 1 to 31 bytes further into a page
+ * than its source. Large buffers tend to begin at the same offset in their pages, and a header adds 8 bytes.
  */
 const STAGGER_BYTES = 2048;
 
 export class FrameWriter {
-  /** The bytes that are collected. */
+  /** The number of collected bytes. */
   length = 0;
   /** Nothing is written while this is set. */
   isHeld = false;
   private buffer = NO_BYTES;
   private capacity = 0;
-  /** The connection has this buffer until its output has drained. */
+  /** The buffer that the connection owns until its output has drained. */
   private lent = NO_BYTES;
-  /** More than this is written without waiting for the end of the turn. */
+  /** Output beyond this size is written without waiting for the end of the turn. */
   private readonly batchBytes: number;
   private readonly shortDataBytes: number;
 
@@ -32,11 +32,11 @@ export class FrameWriter {
     this.shortDataBytes = knobs.linkShortDataBytes;
   }
 
-  /** Whether a frame with this much data may be added. Otherwise the connection is congested, and will tell when it has drained. */
+  /** Whether a frame with this much data may be added. If not, the connection is congested, and reports when it has drained. */
   makeRoom(sizeBytes: number): boolean {
     if (this.length + sizeBytes <= this.batchBytes) return true;
     this.flush();
-    // While the peer takes nothing, short frames have room of their own, so that they pass the large values which wait.
+    // While the peer is not reading, short frames get extra room, so that they can overtake the waiting large values.
     return this.length === 0 || (sizeBytes <= this.shortDataBytes && this.length < 2 * this.batchBytes);
   }
 
@@ -86,7 +86,7 @@ export class FrameWriter {
     this.lent = buffer;
   }
 
-  /** Returns the place of the payload. */
+  /** Writes a frame header, and returns the offset of the payload. */
   private begin(number: number, kind: Frame, size: number, payloadBytes: number): number {
     const at = this.length;
     const end = at + HEADER_BYTES + payloadBytes;

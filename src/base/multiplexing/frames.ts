@@ -6,14 +6,14 @@ import { DEFAULT_KNOBS } from '../platform/knobs.js';
 import { allocateBytes, copyBytes, viewOf } from '../resp/byte-ranges.js';
 
 export const enum Frame {
-  /** Only from the side that has made the link. The payload is the address of its client. */
+  /** Sent only by the side that opened the link. The payload is the address of its client. */
   Open = 1,
   Data = 2,
-  /** The receiver may send `size` further bytes of data. */
+  /** The receiver of this frame may send `size` more bytes of data. */
   Credit = 3,
   /** The sender has closed both directions. */
   Close = 4,
-  /** Has the number 0, because it is for the link itself. The side that has made the link sends it back. */
+  /** Has the connection number 0, because it is for the link itself. The side that opened the link echoes it. */
   Probe = 5,
   /** The next frames of the connection come on this subflow. They follow the first `size` bytes of its data, counted modulo 2^24. */
   Position = 6,
@@ -28,9 +28,9 @@ export const HEADER_BYTES = 8;
 const LONGEST_DATA_BYTES = DEFAULT_KNOBS.linkFrameBytes;
 export const POSITION_MASK = 0xffffff;
 export const LONGEST_ADDRESS_BYTES = 128;
-/** A number is never used twice on a link. This one is still a small integer for V8. */
+/** A connection number is never reused on a link. This maximum is still a small integer for V8. */
 export const LAST_NUMBER = 2 ** 30 - 1;
-/** The most that the credit of a connection can grow to. */
+/** The maximum to which the window of a connection can grow. */
 export const LARGEST_WINDOW_BYTES = 4 * 1024 * 1024;
 
 export function writeHeader(target: Buffer, at: number, number: number, kind: Frame, size: number): void {
@@ -53,14 +53,14 @@ export interface FrameHandler {
 
 /** Cuts the input of a link into frames. It keeps no more than a header and an address. */
 export class FrameReader {
-  /** Counts the data in frames that are not short, until the owner sets it back. */
+  /** Counts the bytes in long data frames, until the owner resets it. */
   longDataBytes = 0;
   private readonly header = allocateBytes(HEADER_BYTES);
   private headerBytes = 0;
-  /** The frame whose payload is arriving. */
+  /** The connection number of the frame whose payload is arriving. */
   private number = 0;
   private missingBytes = 0;
-  /** Null unless that frame is `Open`. */
+  /** Null unless the arriving frame is `Open`. */
   private address: string | null = null;
   private isStopped = false;
 
@@ -69,7 +69,7 @@ export class FrameReader {
     private readonly shortDataBytes = DEFAULT_KNOBS.linkShortDataBytes,
   ) {}
 
-  /** All further input is ignored, also the rest of the present chunk. */
+  /** Ignores all further input, including the rest of the current chunk. */
   stop(): void {
     this.isStopped = true;
   }

@@ -1,4 +1,4 @@
-/** The input of a virtual connection that is paused. Its window limits the amount. */
+/** Buffers the input of a paused virtual connection. The connection's window limits the amount. */
 import { allocateBytes } from '../resp/byte-ranges.js';
 
 /** Short pieces share a block, because an object for each would take many times their size. */

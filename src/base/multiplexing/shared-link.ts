@@ -10,36 +10,42 @@ import type { MemoryAccount } from './inbox.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
 
-/** Frames without data are never refused. So many of them wait only for a peer that sends and does not read. */
+/**
+ * The limit for unsent output. Frames without data are never refused, so this much accumulates only for a peer that sends but does not
+ * read.
+ */
 const MOST_UNSENT_BYTES = 16 * 1024 * 1024;
-/** Shorter input is copied to a buffer whose views are kept, because making a view takes longer. */
+/** Input shorter than this is copied into a buffer with cached views, because creating a view takes longer than the copy. */
 const COPIED_INPUT_BYTES = 1024;
-/** A process that ends closes all subflows. The others get this long for their last frames, which may tell why it has ended. */
+/**
+ * A process that exits closes all subflows. After the first one closes, the others get this long to deliver their last frames, which may
+ * say why it exited.
+ */
 const LAST_FRAMES_MS = 100;
-/** The side that has accepted a further subflow shows this often that its input arrives. */
+/** How often the side that accepted an additional subflow acknowledges that its input arrives. */
 const ACKNOWLEDGEMENT_MS = 500;
 const ADDRESS = /^(?:[0-9.]+|\[[\w:.%-]+\]):[0-9]{1,5}$/;
 
 type Ends = Pick<Connection, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
 
 export interface SharedLinkOwner {
-  /** The owner calls {@link SharedLink.flush} at the end of this turn. */
+  /** Asks the owner to call {@link SharedLink.flush} at the end of this turn. */
   onOutput(): void;
   /** The peer has opened a connection. Null if only this side may do so. */
   readonly onOpened: ((connection: VirtualConnection) => void) | null;
-  /** @param problem what the peer has sent against the protocol; null for any other end */
+  /** @param problem the peer's protocol violation; null for any other reason */
   onLinkClosed(problem: string | null): void;
 }
 
 export class SharedLink implements ConnectionHandler, FrameHandler {
-  /** It carries short output, and all frames that need no place among a connection's data. */
+  /** The first subflow. It carries short output, and all frames that need no ordering relative to a connection's data. */
   readonly first: Subflow;
   readonly knobs: Knobs;
   isClosed = false;
   writtenLongBytes = 0;
   /** Counts the flushes. */
   batch = 0;
-  /** In the order of their indexes. */
+  /** The subflows in the order of their indexes. */
   private subflows: readonly Subflow[];
   /** The index of the subflow whose input is being read. */
   private readIndex = 0;
@@ -53,7 +59,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private spareWindowBytes: number;
   private readonly input = allocateBytes(COPIED_INPUT_BYTES);
   private readonly inputViews = new Array<Buffer | undefined>(COPIED_INPUT_BYTES);
-  /** A closed socket does not know its addresses, and a virtual connection may outlive it. */
+  /** The cached addresses of both ends, because a closed socket no longer knows them, and a virtual connection may outlive it. */
   private knownEnds: Ends | null = null;
 
   /** The link writes nothing before {@link start}. @param memory counts the input of paused connections */
@@ -75,7 +81,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return this.owner.onOpened === null;
   }
 
-  /** The data of both directions that further subflows would have taken, since {@link forgetLongData}. */
+  /** The bytes in both directions that additional subflows would have carried, since {@link forgetLongData}. */
   get longDataBytes(): number {
     return this.writtenLongBytes + this.first.reader.longDataBytes;
   }
@@ -97,7 +103,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return this.knownEnds ?? this.connection;
   }
 
-  /** Called when both sides have agreed on frames. */
+  /** Called when both sides have agreed to switch to frames. */
   start(): void {
     const { remoteAddress, remotePort, localAddress, localPort } = this.connection;
     this.knownEnds = { remoteAddress, remotePort, localAddress, localPort };
@@ -107,7 +113,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     this.flush();
   }
 
-  /** Adds a real connection. Returns null, and closes the connection, if the link has no place for it. */
+  /** Adds a real connection as a subflow. Returns null, and closes the connection, if the link cannot use that index. */
   join(index: number, connection: Connection): Subflow | null {
     if (this.isClosed || index >= SUBFLOW_COUNT || this.subflows.some((each) => each.index === index)) {
       connection.destroy();
@@ -119,7 +125,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return subflow;
   }
 
-  /** @param address that of the client for which the connection is made */
+  /** @param address the address of the client for which the connection is opened */
   open(address: string, handler: ConnectionHandler): VirtualConnection {
     const connection = this.add(++this.lastNumber);
     connection.handler = handler;
@@ -142,7 +148,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     for (let i = 0; i < subflows.length; i++) subflows[i].writer.flush();
   }
 
-  /** Ends the link and all its connections. @param error their owners get it */
+  /** Closes the link and all its connections. @param error is passed to the connections' owners */
   close(error: Error, problem: string | null = null): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -176,7 +182,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     this.onClose(null);
   }
 
-  /** The peer has not closed any one of the connections on purpose, so they all get a reset. */
+  /** The peer has not closed any individual virtual connection on purpose, so they all get a reset. */
   onClose(error: Error | null): void {
     this.close(error ?? Object.assign(new Error('it has closed the connection'), { code: 'ECONNRESET' }));
   }
@@ -189,7 +195,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     else this.ending ??= this.platform.timers.after(LAST_FRAMES_MS, () => this.onClose(error));
   }
 
-  // The frames of the peer. Those for a connection that this side has closed were on their way, and are dropped.
+  // The handlers for the peer's frames. Frames for a connection that this side has already closed were in flight, and are dropped.
 
   onOpenFrame(number: number, address: string): void {
     const { onOpened } = this.owner;
@@ -289,7 +295,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     return this.connections.get(number);
   }
 
-  /** Gives each waiting connection one frame after the other, until its subflow is congested. */
+  /** Sends one frame for each waiting connection in turn, until the subflow is congested. */
   private rotate(): void {
     const { subflows } = this;
     for (let i = 0; i < subflows.length; i++) {
@@ -304,7 +310,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     }
   }
 
-  /** A probe may wait behind many bytes, so any input is answered. */
+  /** Acknowledges any input, not only probes, because a probe may be queued behind many bytes. */
   private acknowledge(subflow: Subflow): void {
     const nowMs = this.platform.clock.monotonicMs();
     if (nowMs - subflow.acknowledgedAtMs < ACKNOWLEDGEMENT_MS) return;

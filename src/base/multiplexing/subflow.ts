@@ -1,6 +1,7 @@
 /**
- * One real connection of a shared link. TCP delivers in order, so a short reply would wait for all bytes that the kernel holds before it.
- * A link therefore sends long output on further connections, by its size. Each has its own place in the queues of the network.
+ * One real connection of a shared link. TCP delivers in order, so a short reply would wait behind all bytes that the kernel already holds
+ * (head-of-line blocking). A link therefore sends long output on additional connections, chosen by size, which the network queues
+ * separately.
  */
 import type { Knobs } from '../platform/knobs.js';
 import type { Connection } from '../platform/platform.js';
@@ -22,7 +23,7 @@ export class Subflow {
   /** The virtual connections with credit whose output waits for this subflow, in the order of their turns. */
   readonly rotation = new Set<VirtualConnection>();
   hasEnded = false;
-  /** When this side has last shown that it gets the subflow's input. */
+  /** When this side last acknowledged the subflow's input. */
   acknowledgedAtMs = -Infinity;
 
   constructor(

@@ -1,8 +1,8 @@
 /**
  * One of the connections on a shared link. Its owner uses it like a socket.
  *
- * Each direction has a window, as in TCP: the sender may send as many bytes as it has credit, and the receiver returns credit for
- * the bytes that its owner has taken. So the link itself is always read, and a paused connection stops nobody else.
+ * Each direction has a window, as in TCP: the sender may send as many bytes as it has credit, and the receiver returns credit for the bytes
+ * that its owner has consumed. So the link itself is always read, and a paused connection blocks no other.
  */
 import type { Connection, ConnectionHandler } from '../platform/platform.js';
 import { EarlyInput } from './early-input.js';
@@ -11,7 +11,10 @@ import { Inbox } from './inbox.js';
 import type { SharedLink } from './shared-link.js';
 import { subflowIndexFor, type Subflow } from './subflow.js';
 
-/** A window waits in the kernel before the frames of other connections. So it grows only if half of it has arrived within this time. */
+/**
+ * A window grows only if half of it has arrived within this time, because its bytes queue in the kernel ahead of the frames of other
+ * connections.
+ */
 const GROWTH_MS = 50;
 
 /** The handler until the owner has set its own. */
@@ -25,9 +28,9 @@ export const NO_OWNER: ConnectionHandler = {
 
 const enum Phase {
   Open,
-  /** The owner has called `end`, and output waits. */
+  /** The owner has called `end`, and output is still waiting. */
   Ending,
-  /** The peer or the link is gone. The owner learns that after the input that it has not taken yet. */
+  /** The peer or the link is gone. The owner is notified after it has consumed the remaining input. */
   Orphaned,
   /** The owner gets `onClose` at the end of the turn. */
   Closing,
@@ -46,17 +49,17 @@ export class VirtualConnection implements Connection {
   private queue: Buffer[] = [];
   private queueIndex = 0;
   private queueOffset = 0;
-  /** The subflow of the last data, and the position after them. */
+  /** The subflow that carried the last data, and the stream position after that data. */
   private subflow: Subflow;
   private sentPosition = 0;
-  /** The size of the present output, if it is long. A large reply is written in pieces, so those of one batch count together. */
+  /** The size of the current output, if it is long. A large reply is written in pieces, so the pieces of one batch count together. */
   private burstBytes = 0;
   private burstBatch = 0;
-  /** Data on another subflow could pass the frame that opens the connection. */
+  /** Whether the peer has seen the `Open` frame. Until then, data on another subflow could overtake that frame. */
   private isKnownToPeer: boolean;
 
   private windowBytes: number;
-  /** The credit that the peer has, and the input that the owner has taken since the last credit. */
+  /** The credit that the peer has, and the input that the owner has consumed since the last credit. */
   private allowedBytes: number;
   private takenBytes = 0;
   private firstTakenAtMs = 0;
@@ -78,7 +81,7 @@ export class VirtualConnection implements Connection {
     this.isKnownToPeer = !link.opensConnections;
   }
 
-  // Rights depend on these, so they are always those of the real connection.
+  // Permissions depend on the addresses, so they are always those of the real connection.
 
   get remoteAddress(): string {
     return this.link.ends.remoteAddress;
@@ -112,7 +115,7 @@ export class VirtualConnection implements Connection {
     this.enqueue(bytes, this.tryWrite(bytes, bytes.length));
   }
 
-  /** All buffers take one subflow. A header on another one would arrive after its value, which the peer would have to buffer. */
+  /** All buffers use one subflow. A header on another subflow would arrive after its value, which the peer would have to buffer. */
   writev(buffers: readonly Buffer[]): void {
     if (this.phase !== Phase.Open) return;
     this.measure(buffers.reduce((sum, { length }) => sum + length, 0));
@@ -189,7 +192,7 @@ export class VirtualConnection implements Connection {
       : link.subflowUpTo(subflowIndexFor(burstBytes, link.knobs));
   }
 
-  /** Returns what the peer has done against the protocol, or null. */
+  /** Returns the peer's protocol violation, or null. */
   onDataFrame(subflowIndex: number, bytes: Buffer, start: number, end: number): string | null {
     this.allowedBytes -= end - start;
     this.isKnownToPeer = true;
@@ -252,7 +255,7 @@ export class VirtualConnection implements Connection {
     return true;
   }
 
-  /** Gives the owner the events that must not happen inside its own calls. */
+  /** Delivers the events that must not happen inside the owner's own calls. */
   settle(): void {
     while (this.inbox !== null && !this.isPaused) {
       const bytes = this.inbox.take();
@@ -277,7 +280,7 @@ export class VirtualConnection implements Connection {
     this.link.writtenLongBytes += length;
   }
 
-  /** Takes the next input in order. */
+  /** Handles the next input in stream order. */
   private receive(bytes: Buffer, start: number, end: number): void {
     this.inputPosition = (this.inputPosition + end - start) & POSITION_MASK;
     if (this.phase !== Phase.Open) return;
@@ -327,7 +330,7 @@ export class VirtualConnection implements Connection {
     if (this.creditBytes > 0) this.link.awaitTurn(this);
   }
 
-  /** Returns the bytes that were sent. */
+  /** Returns the number of bytes sent. */
   private sendFrames(bytes: Buffer, start: number, length: number): number {
     if (this.bufferedBytes > 0) return 0;
     let at = 0;
@@ -336,13 +339,13 @@ export class VirtualConnection implements Connection {
     return at;
   }
 
-  /** Returns the bytes that were sent. */
+  /** Returns the number of bytes sent. */
   private sendFrame(bytes: Buffer, start: number, end: number): number {
     const subflow = this.nextSubflow;
     const { writer } = subflow;
     const length = Math.min(end - start, this.creditBytes, this.link.knobs.linkFrameBytes);
     if (length === 0 || !writer.makeRoom(length)) return 0;
-    // Credit that goes with data costs no write of its own.
+    // Credit that is sent along with data costs no extra write.
     if (8 * this.takenBytes >= this.windowBytes) this.returnCredit();
     this.creditBytes -= length;
     if (subflow !== this.subflow) writer.position(this.number, this.sentPosition);

@@ -18,7 +18,7 @@ export class Alarm {
   ) {}
 
   /**
-   * Calls back at `dueMs` on the monotonic clock, or earlier if the alarm was set earlier. The owner then finds nothing
+   * Calls back at `dueMs` on the monotonic clock, or sooner if the alarm is already set for an earlier time. The owner then finds nothing
    * to do and sets it again, which costs less than moving a timer at every event.
    */
   set(dueMs: number | null): void {
@@ -38,7 +38,7 @@ export class Alarm {
     if (!this.#cancelled) this.onDue();
   };
 
-  /** Cancels the alarm for good. */
+  /** Cancels the alarm permanently. */
   cancel(): void {
     this.#cancelled = true;
     this.#timer?.cancel();

@@ -1,13 +1,13 @@
 /** What `Math.max(...list)` and `push(...list)` do, for lists of any length. A spread into a call overflows the stack. */
 
-/** The greatest of the numbers, and at least `floor`. */
+/** The maximum of the numbers, but at least `floor`. */
 export function maxOf(numbers: Iterable<number>, floor = -Infinity): number {
   let max = floor;
   for (const number of numbers) max = Math.max(max, number);
   return max;
 }
 
-/** The least of the numbers; Infinity if there are none. */
+/** The minimum of the numbers; Infinity if there are none. */
 export function minOf(numbers: Iterable<number>): number {
   let min = Infinity;
   for (const number of numbers) min = Math.min(min, number);

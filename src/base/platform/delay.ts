@@ -1,7 +1,7 @@
 /** A timer as a promise, for tools. Server-side code has no promises. */
 import type { Timers } from './platform.js';
 
-/** Resolves after a time, or at once when the signal is aborted. */
+/** Resolves after a time, or immediately when the signal is aborted. */
 export function delay(timers: Timers, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) return resolve();

@@ -29,7 +29,7 @@ export function decodeEscaping(bytes: string): string {
 /** Encodes text as UTF-8, and restores escaped bytes. The result has one character per byte. */
 export function encodeUnescaping(text: string): string {
   const parts = text.split(ESCAPED_BYTE).map((part, index) =>
-    // The separators are at the odd places.
+    // The captured separators are at the odd indexes.
     index % 2 === 1
       ? String.fromCharCode(part.charCodeAt(0) - FIRST_ESCAPE)
       : Buffer.from(part, 'utf8').latin1Slice(),

@@ -1,14 +1,14 @@
 /**
- * The addresses of host names, for all connections of one process.
+ * Resolves and caches host names for all connections of one process.
  *
- * Callers share the look-up of a name. A name that has resolved before keeps its last addresses while its look-ups
- * fail or take long, because the outage of a name server is no outage of the server behind the name. An address book
- * supplies those of names that this process has never resolved.
+ * Callers share the lookup of a name. A name that has resolved before keeps its last addresses while its lookups fail or are slow, because
+ * an outage of the name server is not an outage of the server behind the name. An address book supplies the addresses of names that this
+ * process has never resolved.
  */
 import { isLinkLocal, isNumericAddress } from './numeric-address.js';
 import type { AddressBook, Clock, Network, Resolution, ResolveCallback, Timer, Timers } from './platform.js';
 
-/** Asks the system. It calls back once and later, with an error or with at least one address. */
+/** Queries the system's resolver. It calls back once, asynchronously, with an error or with at least one address. */
 export type LookUp = (
   name: string,
   callback: (error: Error | null, addresses: readonly string[]) => void,
@@ -18,21 +18,21 @@ export type AddressesCallback = Parameters<LookUp>[1];
 
 type AnswerCallback = (error: Error | null, addresses: readonly string[], isLastKnown: boolean) => void;
 
-/** How long a caller waits for a new answer before it gets the last addresses. */
+/** How long a caller waits for a fresh result before it gets the last known addresses. */
 export const FRESH_ANSWER_MS = 200;
-/** An answer is used again for this long. In a failover each process makes many connections to the same few names. */
+/** A result is reused for this long, because in a failover each process makes many connections to the same few names. */
 export const REUSE_MS = 500;
-/** How long a caller waits for the first answer. The system usually gives up earlier. */
+/** How long a caller waits for the first result for a name. The system usually gives up earlier. */
 const FIRST_ANSWER_MS = 120_000;
-/** A look-up may hang although the name server is back. A further one begins after this time, and then after twice as long. */
+/** A lookup may hang although the name server is back. Another one starts after this time, and then at doubling intervals. */
 const FIRST_REPEAT_MS = 2000;
-/** Peers and clients can send any number of names. Beyond this number, those that were not used for longest are dropped. */
+/** Peers and clients can send any number of names. Beyond this number, the least recently used names are dropped. */
 const MAX_KNOWN_NAMES = 10_000;
 
 interface Caller {
   readonly callback: AnswerCallback;
   readonly onMoved: () => void;
-  /** Ends the wait; null when the caller has its answer. It also keeps a real process running while the caller waits. */
+  /** The timeout of the wait; null once the caller has its result. It also keeps a real process alive while the caller waits. */
   timer: Timer | null;
 }
 
@@ -45,9 +45,9 @@ interface Question {
 interface KnownName {
   addresses: readonly string[];
   readonly answeredAtMs: number;
-  /** The entry of the address book at that time. Only a later entry can be better than this process's own answer. */
+  /** The address book's entry at the time of the result. Only a later entry can be better than this process's own result. */
   bookEntry: string | undefined;
-  /** The last look-up failed or was late, so callers do not wait for the next one. */
+  /** The last lookup failed or was late, so callers do not wait for the next one. */
   isUnreliable: boolean;
 }
 
@@ -55,7 +55,7 @@ export class HostNames {
   book: AddressBook | null = null;
   /** The least recently used name comes first. */
   private readonly known = new Map<string, KnownName>();
-  /** The names that are being looked up. The first answer counts. */
+  /** The names that are being looked up. The first result wins. */
   private readonly questions = new Map<string, Question>();
 
   constructor(
@@ -65,8 +65,8 @@ export class HostNames {
   ) {}
 
   /**
-   * Calls back once and later. The error of a look-up is passed on only if the name has never resolved.
-   * @param onMoved called if the caller got the last addresses, and the look-up then finds that they are wrong
+   * Calls back once, asynchronously. The error of a lookup is passed on only if the name has never resolved.
+   * @param onMoved called if the caller got the last known addresses, and the lookup then finds that they are wrong
    */
   resolve(name: string, callback: AnswerCallback, onMoved: () => void = () => undefined): Resolution {
     const listed = this.book?.replacesLookUps === true ? this.book.lastAddresses(name) : null;
@@ -118,7 +118,7 @@ export class HostNames {
     };
   }
 
-  /** A look-up has failed or is late. */
+  /** Falls back to the last known addresses, because a lookup has failed or is late. */
   private fallBack(name: string, known: KnownName): KnownName {
     const entry = this.book?.lastAddresses(name) ?? null;
     if (entry !== null && entry.join() !== known.bookEntry) {
@@ -144,7 +144,7 @@ export class HostNames {
     this.lookUp(name, (error, found) => {
       if (this.questions.get(name) !== question) return;
       this.questions.delete(name);
-      // Other machines cannot use a link-local address, and it comes without its interface.
+      // Link-local addresses go last, because other machines cannot use them, and they come without their interface.
       const addresses = found.toSorted((a, b) => Number(isLinkLocal(a)) - Number(isLinkLocal(b)));
       const last = this.lastAnswer(name);
       const hasMoved = error === null && last !== undefined && !addresses.includes(last.addresses[0]);
@@ -176,12 +176,12 @@ export class HostNames {
   }
 }
 
-/** Looks a name up before it is needed, so that the process has a last address if look-ups fail by then. */
+/** Looks a name up before it is needed, so that the process has a last address if lookups fail by then. */
 export function learnAddress(network: Network, host: string): void {
   if (host !== '' && !isNumericAddress(host)) network.resolve(host, () => undefined);
 }
 
-/** The error of a connection attempt that {@link HostNames} had given an outdated address. */
+/** The error of a connection attempt to which {@link DnsCache} had given an outdated address. */
 export function movedError(name: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`${name} has another address now`), { code: 'ECONNABORTED' });
 }

@@ -25,7 +25,7 @@ export interface HostProcess {
   readonly outputIsTerminal: boolean;
   /** Reads standard input up to its end. */
   readStandardInput(): Buffer;
-  /** Locks the folder of this file until the process ends. Only a real process can. */
+  /** Locks the directory of this file until the process exits. Only a real process can. */
   lockFolder?(path: string): 'locked' | 'taken' | 'unsupported';
   /** Sets this process's name in `ps`. */
   setTitle(title: string): void;

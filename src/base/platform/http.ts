@@ -1,4 +1,4 @@
-/** An HTTP server, for the page, the metrics and the health checks. Servers and embedded topologies never load one. */
+/** An HTTP server, for the dashboard, the metrics and the health checks. Servers and embedded topologies never load one. */
 import type { TlsServerSettings } from './tls.js';
 
 export interface HttpRequest {
@@ -8,21 +8,21 @@ export interface HttpRequest {
   /** The address at which the connection has arrived. */
   readonly localAddress: string;
   header(name: string): string | undefined;
-  /** Resolves to the body as text, or to null if it is longer. */
+  /** Resolves to the body as text, or to null if it is longer than `maxBytes`. */
   readBody(maxBytes: number): Promise<string | null>;
 }
 
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** A function makes an endless body. It returns the function to call when the connection has closed. */
+  /** A function produces a streaming body. It returns the function to call when the connection has closed. */
   readonly body: string | Buffer | ((write: (text: string) => void, end: () => void) => () => void);
 }
 
 export interface HttpOptions {
   readonly host: string;
   readonly port: number;
-  /** The address `::` does not take connections over IPv4. */
+  /** Whether the address `::` refuses connections over IPv4. */
   readonly isIpv6Only?: boolean;
   /** Called for each connection, so that it gets a renewed certificate; null without TLS. */
   readonly tls: (() => TlsServerSettings) | null;

@@ -1,15 +1,15 @@
 /**
- * Replaces a text file in place. This is for files onto which the system refuses a rename: a file that is a mount of
- * its own (as in `docker run -v ./sentinel.conf:...`), or a file in a folder that is not writable. The functions are
- * pure: they calculate the steps, and find the valid text in a file after a crash between two steps.
+ * Replaces a text file in place. This is for files onto which the system refuses a rename: a file that is itself a mount point (as in
+ * `docker run -v ./sentinel.conf:...`), or a file in a directory that is not writable. The functions are pure: they calculate the steps,
+ * and find the valid text in a file after a crash between two steps.
  *
  * 1. The new text is appended to the old one, in comment lines, with its length and a digest.
  * 2. When this copy is durable, the old text is overwritten with the new one.
  * 3. When that is durable, the copy is cut off.
  *
- * The copy is in the file itself, because no other place is sure to survive a crash together with it. A crash before
- * the copy is complete leaves the old text, a later crash leaves the new text. Between two replacements the file holds
- * only its text, so that every program that knows the format can read it.
+ * The copy is in the file itself, because no other place is sure to survive a crash together with it. A crash before the copy is complete
+ * leaves the old text, a later crash leaves the new text. Between two replacements the file holds only its text, so that every program that
+ * knows the format can read it.
  */
 import { NodeHashing } from './node/hashing.js';
 
@@ -32,8 +32,8 @@ const LINE_PREFIX = '#';
 const hashing = new NodeHashing();
 
 /**
- * The errors with which systems refuse a rename onto a file that is itself writable: it is a mount (EBUSY, with some
- * file systems EXDEV), its folder is not writable (EACCES, EPERM), or the folder's file system is read-only (EROFS).
+ * The errors with which systems refuse a rename onto a file that is itself writable: it is a mount point (EBUSY, with some file systems
+ * EXDEV), its directory is not writable (EACCES, EPERM), or the directory's file system is read-only (EROFS).
  */
 const REFUSALS = ['EBUSY', 'EXDEV', 'EACCES', 'EPERM', 'EROFS'];
 
@@ -42,8 +42,7 @@ export function isRenameRefusal({ code }: NodeJS.ErrnoException): boolean {
 }
 
 /**
- * Whether the bytes are text. Binary files are not replaced in place, because NUL bytes are taken for an unwritten part
- * of the copy.
+ * Whether the bytes are text. Binary files are not replaced in place, because NUL bytes are interpreted as an unwritten part of the copy.
  */
 export function isText(bytes: Buffer): boolean {
   return !bytes.includes(0);
@@ -68,7 +67,7 @@ export function stepsInPlace(current: Buffer, next: Buffer): InPlaceStep[] {
   const changes: InPlaceChange[] = [];
   if (copy !== null) changes.push({ kind: 'write', position: 0, bytes: copy });
   if (text.length < current.length) changes.push({ kind: 'truncate', sizeBytes: text.length });
-  // The copy begins behind the end of both texts, so that overwriting the old text does not damage it.
+  // The copy begins after the end of both texts, so that overwriting the old text does not corrupt it.
   const blankLines = Math.max(next.length - text.length, endsInsideLine(text) ? 1 : 0);
   const appended = Buffer.from('\n'.repeat(blankLines) + formatCopy(next), 'latin1');
   return [
@@ -111,9 +110,9 @@ function endOfText(text: string): number {
 }
 
 /**
- * The end of the text before an incomplete copy with NUL bytes. After a crash the file can be long enough for the copy,
- * with NUL bytes in the parts that were not written. NUL bytes with other text after them belong to the text. A NUL
- * byte at the beginning of the file does so, too: the file was damaged in another way, and its reader must report that.
+ * The end of the text before an incomplete copy with NUL bytes. After a crash the file can be long enough for the copy, with NUL bytes in
+ * the parts that were not written. NUL bytes with other text after them belong to the text. So does a NUL byte at the beginning of the
+ * file: the file was corrupted in another way, and its reader must report that.
  */
 function endOfFilledPart(text: string): number {
   const firstNul = text.indexOf('\0');

@@ -2,8 +2,8 @@
 import { types } from 'node:util';
 
 /**
- * Takes the place of `instanceof Error`. Jest runs this package in a context with another `Error` than that of Node's
- * modules, so `instanceof` is false there for the errors of sockets and files.
+ * Replaces `instanceof Error`. Jest runs this package in a context whose `Error` differs from that of Node's modules, so `instanceof` is
+ * false there for the errors of sockets and files.
  */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || types.isNativeError(value);

@@ -9,7 +9,7 @@ type Frozen<Value> = { readonly [Key in keyof Value]: FrozenField<Value[Key]> };
 type FrozenField<Value> = Value extends string ? Value : Frozen<Value>;
 
 export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-/** An id or a digest. It may stand in a configuration file without quotes. */
+/** An id or a digest. It can be written into a configuration file without quotes. */
 export const hex = v.pipe(v.string(), v.regex(/^[0-9a-f]{1,64}$/));
 
 /** Null for a text that is not JSON of this shape. */

@@ -1,6 +1,7 @@
 /**
- * The sizes of buffers, credits and batches at which the code takes another path. Real processes always use these defaults. The
- * simulator shrinks a random subset for each seed, so that small values reach those paths (test/simulator/plan/families/knobs.ts).
+ * Tuning constants: the sizes of buffers, credits and batches at which the code takes another path. Real processes always use these
+ * defaults. The simulator shrinks a random subset for each seed, so that small values reach those paths
+ * (test/simulator/plan/families/knobs.ts).
  */
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -14,9 +15,9 @@ const DEFAULTS = {
   /** The defaults of the settings `maxClientBytes` and `maxTotalBytes`. */
   proxyClientBytes: 32 * MIB,
   proxyTotalBytes: 512 * MIB,
-  /** A client may always buffer this much, whatever those settings are. It is the size of one read. */
+  /** A client may always buffer this much, whatever `maxClientBytes` and `maxTotalBytes` are. It is the size of one read. */
   proxyGuaranteedBytes: 64 * KIB,
-  /** The byte positions of a command queue restart at 0 after this one. */
+  /** The byte positions of a command queue wrap to 0 after this position. */
   proxyLastQueuePosition: 2 ** 29,
   /** Above this, the proxy confirms replies to the master without waiting for the next command or tick. */
   proxyUnconfirmedBytes: 32 * KIB,
@@ -38,22 +39,28 @@ const DEFAULTS = {
   /** Output up to these sizes uses the first and the second subflow, and so overtakes longer output of other connections. */
   linkShortDataBytes: 4 * KIB,
   linkMediumDataBytes: 32 * KIB,
-  /** A link opens its further subflows when it carries this much long data in a second. Less delays nobody. */
+  /** A link opens its additional subflows when it carries this much long data in a second. Less than that delays no other connection. */
   linkBusyBytes: 64 * KIB,
-  /** The connections that a new link has used up. The simulator raises it (test/simulator/plan/families/old-age.ts). */
+  /**
+   * The connection numbers that a new link treats as already used. The simulator raises it to test exhaustion
+   * (test/simulator/plan/families/old-age.ts).
+   */
   linkUsedNumbers: 0,
 
   // Sessions and retained messages.
 
-  /** The commands that share one unit of the replication stream, and one mark. */
+  /** The maximum number of commands that share one unit of the replication stream, and one session mark. */
   sessionUnitCommands: 256,
-  /** A replica has to copy a transaction that does not arrive in one read, so a larger unit takes no further client. */
+  /** A unit of this size accepts no further client, because a replica has to copy a transaction that does not arrive in one read. */
   sessionOpenUnitBytes: 12 * KIB,
-  /** The mark that the sessions of a unit share. A session that does not fit gets its own. */
+  /** The maximum size of the mark that the sessions of a unit share. A session that does not fit gets its own mark. */
   sessionSharedMarkBytes: 32 * KIB,
-  /** Replicas keep this much of a session's replies until its next mark. For more they are told when the proxy has confirmed them. */
+  /**
+   * Replicas keep this much of a session's replies until its next mark. For larger replies they are notified when the proxy has confirmed
+   * them.
+   */
   sessionLargeMarkBytes: KIB,
-  /** A mark has a copy of a shorter reply, and may name a read for a longer one. */
+  /** A session mark contains a copy of a reply below this size. For a longer reply it may name a read command instead. */
   sessionReferencedBytes: 256,
   /** Subscribers get their position in the message backlog again when it has grown by this much. */
   messagePositionIntervalBytes: 64 * KIB,
@@ -64,7 +71,7 @@ const DEFAULTS = {
   clientEarlyFlushBytes: 64 * KIB,
   /** The server stops reading from a waiting client above this amount of unexecuted input. */
   clientReadAheadBytes: MIB,
-  /** The same for a client in the run queue. Thousands may be there at the same time. */
+  /** The read-ahead limit for a client in the run queue. It is lower, because thousands of clients may be queued at the same time. */
   clientQueuedReadAheadBytes: 16 * KIB,
 
   // The journal of the AOF.
@@ -78,23 +85,26 @@ const DEFAULTS = {
 
   /** A durable group's master runs no data command while its write quorum has more than this left to apply. */
   streamWindowBytes: 16 * MIB,
-  /** A larger batch of the stream saves nothing more. */
+  /** The maximum batch of the replication stream. A larger batch would be no more efficient. */
   streamBatchBytes: 32 * KIB,
   /** The largest write of the stream to a socket. */
   streamPieceBytes: 64 * KIB,
-  /** During a snapshot, less of the stream than this waits for more, because the replica cannot apply it yet. */
+  /** During a snapshot, the replication stream is held back until this much has accumulated, because the replica cannot apply it yet. */
   streamInterleavedBytes: 4 * KIB,
   /** The largest write of a snapshot to a socket. */
   snapshotPieceBytes: 256 * KIB,
   /** A snapshot pauses while every replica has more than this left to receive. */
   snapshotQueuedBytes: 4 * MIB,
-  /** It also pauses while one has more than this left, because the master would otherwise buffer the whole snapshot. */
+  /**
+   * A snapshot also pauses while any replica has more than this left to receive, because the master would otherwise buffer the whole
+   * snapshot.
+   */
   snapshotLaggingBytes: 16 * MIB,
   /** A replica stops reading a snapshot while more than this waits for its disk, and resumes at half. */
   snapshotUnwrittenBytes: 8 * MIB,
   /** A replica applies one block of its spooled stream in a turn of the event loop. */
   spoolBlockBytes: 256 * KIB,
-  /** The spool uses files beyond this. */
+  /** The spool moves from memory to files beyond this size. */
   spoolMemoryBytes: 4 * MIB,
   /** A spool file is removed when it has been applied, so the space on disk follows the lag. */
   spoolFileBytes: 32 * MIB,

@@ -1,11 +1,13 @@
 /**
- * Tells numeric IP addresses from host names without `node:net`. Accepts the addresses that inet_pton(3) accepts, and
- * IPv6 addresses with a zone.
+ * Distinguishes numeric IP addresses from host names without `node:net`. Accepts the addresses that inet_pton(3) accepts, and IPv6
+ * addresses with a zone.
  */
 
 const IPV4_PART = '(?:25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
 const IPV4 = new RegExp(`^${IPV4_PART}(?:\\.${IPV4_PART}){3}$`);
-/** The name or number of an interface. Addresses are written into files and replies without quotes. */
+/**
+ * An IPv6 zone: the name or number of an interface. It is restricted, because addresses are written into files and replies without quotes.
+ */
 const IPV6_ZONE = /^[\w.:-]{1,32}$/;
 const IPV6_GROUP = /^[0-9a-fA-F]{1,4}$/;
 
@@ -59,7 +61,7 @@ export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-/** A connection to this host stays on the machine that opens it. */
+/** Whether a connection to this host stays on the machine that opens it. */
 export function leadsToOwnMachine(host: string): boolean {
   return isLoopbackHost(host) || isWildcard(host);
 }

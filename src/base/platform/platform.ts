@@ -18,7 +18,7 @@ export interface Clock {
   nowMs(): number;
   /** Milliseconds (with fraction) since an arbitrary start; never goes backwards. */
   monotonicMs(): number;
-  /** Local time minus UTC at that moment, with daylight saving. Only for log lines. */
+  /** Local time minus UTC at the given time, with daylight saving. Only for log lines. */
   utcOffsetMs(atMs: number): number;
   /** The time of the dataset (expiry, idle times, stream ids, TIME), if it is not `nowMs`. A test may set it freely. */
   datasetMs?(): number;
@@ -37,10 +37,10 @@ export interface Timers {
   /** Calls back every `intervalMs` (at least 1) until cancelled. Missed calls are not repeated. */
   every(intervalMs: number, callback: () => void): Timer;
   /**
-   * Calls back once at the end of this turn of the event loop, when the events that are ready have been handled. A
-   * server writes its output at this point.
-   * @param mayBeEarly the callback only waits to save writes, so it may follow the present read if no other event is expected.
-   * Callbacks keep their order in any case.
+   * Calls back once at the end of this turn of the event loop, when the events that are ready have been handled. A server writes its output
+   * at this point.
+   * @param mayBeEarly the callback only waits to save writes, so it may follow the current read if no other event is expected. Callbacks
+   * keep their order in any case.
    */
   endOfTurn(callback: TurnEnd, mayBeEarly?: boolean): void;
 }
@@ -91,7 +91,7 @@ export interface Connection {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** `host:port` of the client that a proxy names for a virtual connection. It is only shown, and no right may follow from it. */
+  /** `host:port` of the client that a proxy names for a virtual connection. It is only for display, and must not grant any permission. */
   readonly shownAddress?: string;
   /** True for Unix sockets. */
   readonly isLocalSocket: boolean;
@@ -103,8 +103,8 @@ export interface Connection {
   /** Grows as the kernel accepts buffered bytes. Only for connections whose `bufferedBytes` falls when a whole write is done. */
   readonly drainedBytes?: number;
   /**
-   * Sends bytes. The connection owns the buffer until `bufferedBytes` is 0 again. If it is 0 right after the call, the
-   * caller may reuse the buffer at once.
+   * Sends bytes. The connection owns the buffer until `bufferedBytes` is 0 again. If it is 0 right after the call, the caller may reuse the
+   * buffer immediately.
    */
   write(bytes: Buffer): void;
   /**
@@ -116,13 +116,13 @@ export interface Connection {
   writev?(buffers: readonly Buffer[]): void;
   /** As {@link tryWrite}, for several buffers. */
   tryWritev?(buffers: readonly Buffer[]): number;
-  /** A virtual connection collects its output until the end of the turn. This sends it at once. */
+  /** Sends a virtual connection's output immediately, instead of at the end of the turn. */
   sendNow?(): void;
-  /** Tells the server that the client behind a virtual connection has closed its side. Both directions stay open. */
+  /** Notifies the server that the client behind a virtual connection has closed its side. Both directions stay open. */
   announceEnd?(): void;
   /** Whether the peer would call {@link announceEnd}. */
   readonly announcesEnd?: boolean;
-  /** Chunks may be longer than 64 KiB from now on. A value that two chunks divide has to be copied, and this makes that rarer. */
+  /** Allows chunks longer than 64 KiB from now on. A value that spans two chunks has to be copied, and larger chunks make that rarer. */
   readInLargeChunks?(): void;
   /** Stops reading from the peer. */
   pause(): void;
@@ -139,11 +139,11 @@ export interface Connection {
    * closed socket gets a reset, and may lose the bytes that it has not read.
    */
   end(graceMs?: number): void;
-  /** Closes at once and drops the buffered bytes. */
+  /** Closes immediately and drops the buffered bytes. */
   destroy(): void;
   /**
-   * Closes at once with a TCP reset, as the end of a process with unread data does. A Unix socket and a connection that
-   * is not established are only closed.
+   * Closes immediately with a TCP reset, as the exit of a process with unread data does. A Unix socket and a connection that is not
+   * established are only closed.
    */
   reset(): void;
 }
@@ -155,7 +155,7 @@ export interface Listener {
 }
 
 export interface ListenOptions {
-  /** Whether a connection without TLS may wait during a reconnect storm. It may then be handed over after the listener was closed. */
+  /** Whether a connection without TLS may be queued during a reconnect storm. It may then be delivered after the listener was closed. */
   readonly mayQueue?: (descriptor: number) => boolean;
   readonly backlog?: number;
   /** File mode of a Unix socket. */
@@ -189,8 +189,8 @@ export interface ConnectOptions {
 }
 
 /**
- * `isLastKnown`: the look-up has failed or is late, and the address is that of an earlier one. `addresses`: all addresses of
- * the name, beginning with `address`.
+ * `isLastKnown`: the lookup has failed or is late, and the address is that of an earlier one. `addresses`: all addresses of the name,
+ * beginning with `address`.
  */
 export type ResolveCallback = (
   error: Error | null,
@@ -205,7 +205,10 @@ export interface AddressBook {
   readonly replacesLookUps?: boolean;
   /** The addresses to use while the name does not resolve; null if there are none. */
   lastAddresses(name: string): readonly string[] | null;
-  /** The address on this machine for an outer one, which the machine itself may not reach. Null for all others. */
+  /**
+   * The local address for an external address of this machine, which the machine itself may be unable to reach. Null for all other
+   * addresses.
+   */
   localHostFor(host: string, port: number): string | null;
 }
 
@@ -229,14 +232,17 @@ export interface Network {
   /** Starts connecting. A failure is reported through `onClose`. A name is resolved as by {@link resolve}. */
   connect(address: Address, options: ConnectOptions, handler: ConnectionHandler): Connection;
   /**
-   * Resolves a host name to a numeric address without blocking. A numeric address is returned unchanged. The callback
-   * is never called before `resolve` has returned. A name that has resolved before keeps its last address while its
-   * look-ups fail or take long (host-names.ts).
+   * Resolves a host name to a numeric address without blocking. A numeric address is returned unchanged. The callback is never called
+   * before `resolve` has returned. A name that has resolved before keeps its last address while its lookups fail or take long
+   * (host-names.ts).
    */
   resolve(host: string, callback: ResolveCallback): Resolution;
-  /** Only the network of a whole process has this. */
+  /** Sets the address book. Only the top-level network of a process has this method. */
   useAddressBook?(book: AddressBook): void;
-  /** A network that knows several paths to a peer tries them while the condition holds. A change closes the connections to that peer. */
+  /**
+   * Marks a peer as possibly unreachable. A network that knows several paths to the peer tries them while the condition holds. A change of
+   * path closes the connections to that peer.
+   */
   suspect?(peer: { readonly host: string; readonly port: number }, isUnreachable: () => boolean): void;
 }
 
@@ -257,11 +263,11 @@ export interface FileTimes {
 }
 
 export interface FileIdentity {
-  /** The same after a rename or a reboot, and another one for a copy. */
+  /** Identifies the file. It is unchanged by a rename or a reboot, and differs for a copy. */
   readonly id: string;
   /**
-   * Changes when the kernel may have lost writes that were not synced: at a boot, and when the volume is mounted again. Null if
-   * the system does not tell.
+   * Changes when the kernel may have lost writes that were not synced: at a boot, and when the volume is mounted again. Null if the system
+   * does not report it.
    */
   readonly cacheId: string | null;
 }
@@ -290,7 +296,7 @@ export interface FileHandle {
     callback: (error: NodeJS.ErrnoException | null, bytes: Buffer) => void,
     room?: Buffer,
   ): void;
-  /** Sets the position of the next read or write. No operation may be under way. */
+  /** Sets the position of the next read or write. No operation may be in progress. */
   seek(position: number): void;
   /**
    * fdatasync: the bytes written so far survive a crash once this has called back without an error. After an error they may never
@@ -332,7 +338,7 @@ export interface Disk {
   unlink(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
   /** As {@link removeTreeSync}, for a directory with large files. */
   removeTree(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
-  /** The room that is left on the disk of a folder; null if the system does not tell. It may call back at once. */
+  /** The free space on the disk of a directory; null if the system does not report it. It may call back synchronously. */
   freeBytes?(path: string, callback: (bytes: number | null) => void): void;
   /** Makes renames and unlinks in a directory durable. */
   syncDirectory(path: string, callback: (error: NodeJS.ErrnoException | null) => void): void;
@@ -374,11 +380,11 @@ export interface Disk {
   /** Follows symbolic links. Null if there is no such file. */
   statusSync(path: string): FileStatus | null;
   /**
-   * A text that changes when the file or folder is written or replaced. Null if there is none. A running server may call
-   * this for a few files: it is one system call, which the kernel answers from memory.
+   * A text that changes when the file or directory is written or replaced. Null if the path does not exist. A running server may call this
+   * for a few files: it is one system call, which the kernel serves from memory.
    */
   versionSync(path: string): string | null;
-  /** Of a file or a folder. Null if there is none. */
+  /** The identity of a file or directory. Null if the path does not exist. */
   identitySync(path: string): FileIdentity | null;
   /** Null if there is no such file. A disk without a clock lacks this method. */
   timesSync?(path: string): FileTimes | null;
@@ -433,14 +439,14 @@ export interface ChildExit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** Notices work that does not end, although that work blocks the event loop. */
+/** Detects work that does not end, even though that work blocks the event loop. */
 export interface Watchdog {
-  /** Work begins. The two byte strings describe it. */
+  /** Marks the start of a piece of work, which the two byte strings describe. */
   enter(what: string, forWhom: string): void;
-  /** Identifies the present work, and its family of similar work, by 32-bit integers. */
+  /** Identifies the current work, and its family of similar work, by 32-bit integers. */
   setDigests(digest: number, family: number): void;
   leave(): void;
-  /** Work begins or ends that may take any time. Work with a description takes precedence. */
+  /** Marks the start or end of work that may take any time, and needs only heartbeats. Work with a description takes precedence. */
   setPulsing(isPulsing: boolean): void;
   close(): void;
 }
@@ -451,14 +457,16 @@ export interface WatchdogOptions {
    * process ends during the work.
    */
   readonly path: string;
-  /** An absolute path. While any work lasts, the line `number elapsedMs` is written to it five times in each period. */
+  /**
+   * The absolute path of the heartbeat file. While any work lasts, the line `number elapsedMs` is written to it five times in each period.
+   */
   readonly pulsePath: string;
   readonly periodMs: number;
   readonly onError: (error: Error) => void;
 }
 
 export interface Processes {
-  /** The id of this process. That of a simulated process is made up. */
+  /** The id of this process. A simulated process has a made-up id. */
   readonly pid: number;
   readonly workingDirectory: string;
   changeDirectory(path: string): void;
@@ -512,7 +520,7 @@ export interface MemoryReadings {
   machineBytes(): number;
   /** Lets V8 begin a full garbage collection, which runs in steps. */
   requestCollection(): void;
-  /** The memory at which the system ends the process: the limit of its container, or else the machine's memory. */
+  /** The memory at which the system kills the process: the limit of its container, or else the machine's memory. */
   limitBytes(): number;
   /** Frees what the process cannot reach any more. It blocks for some milliseconds. */
   collectGarbage(): void;

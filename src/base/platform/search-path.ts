@@ -1,4 +1,4 @@
-/** The folders in which a shell looks for programs. */
+/** The directories in which a shell looks for executables (PATH). */
 import type { Platform } from './platform.js';
 import { isSystemError } from './system-errors.js';
 
@@ -10,7 +10,7 @@ export function searchPath({
   return (environment.PATH ?? '').split(separator).filter((folder) => folder !== '');
 }
 
-/** Like a shell, this finds nothing in a folder that the user may not enter, or that is no folder. */
+/** Like a shell, this finds nothing in a directory that the user may not enter, or in a path that is not a directory. */
 export function hasProgram(disk: Platform['disk'], folder: string, name: string): boolean {
   try {
     return ['', '.exe'].some((suffix) => disk.statusSync(`${folder}/${name}${suffix}`)?.isFile === true);

@@ -14,17 +14,17 @@ export class SteadyClock {
     this.originMs = clock.nowMs() - clock.monotonicMs();
   }
 
-  /** Whole milliseconds. */
+  /** The current steady time, in whole milliseconds. */
   nowMs(): number {
     return this.at(this.clock.monotonicMs());
   }
 
-  /** Whole milliseconds at a moment of the monotonic clock. */
+  /** Converts a monotonic time to steady time, in whole milliseconds. */
   at(monotonicMs: number): number {
     return Math.floor(this.originMs + monotonicMs);
   }
 
-  /** The same moment on the monotonic clock, for timers. */
+  /** Converts a steady time to the monotonic clock, for timers. */
   toMonotonic(steadyMs: number): number {
     return steadyMs - this.originMs;
   }

@@ -1,4 +1,4 @@
-/** A storage for backups: a folder or a bucket. Servers never load one. */
+/** The storage for backups: a directory or a bucket. Servers never load one. */
 import type { Platform } from './platform.js';
 
 /** For files with data or secrets, which other users must not read. */
@@ -12,11 +12,15 @@ export interface StoragePlatform extends Platform {
 
 export interface StorageAccess {
   folder(path: string): Storage;
-  /** Does not load AWS's SDK yet. @param ending after it a bucket that fails gets only a few more seconds @throws StorageError */
+  /**
+   * Opens a bucket. AWS's SDK is loaded only on first use.
+   * @param ending once it is aborted, a failing bucket gets only a few more seconds
+   * @throws StorageError
+   */
   bucket(url: string, ending?: AbortSignal): Storage;
-  /** Loads the library of age. @throws CipherError if a key is invalid */
+  /** Loads the `age` library. @throws CipherError if a key is invalid */
   encryptor(publicKeys: readonly string[]): Promise<Cipher>;
-  /** Loads the library of age. @throws CipherError if a key is invalid */
+  /** Loads the `age` library. @throws CipherError if a key is invalid */
   decryptor(privateKeys: readonly string[]): Promise<Cipher>;
   /** Copies a pipe into a temporary file. @param path `-` for standard input @throws the system's error */
   spool(path: string): Promise<Spool>;
@@ -24,7 +28,7 @@ export interface StorageAccess {
   uncompressed(blocks: AsyncIterable<Buffer>): AsyncIterable<Buffer>;
   /** Follows symbolic links. The path of a missing file stays as it is. @throws the system's error */
   realPath(path: string): Promise<string>;
-  /** Gives a file that root has written to the owner of a folder. */
+  /** Changes the owner of a file that root has written to the owner of a directory. */
   giveToOwnerOf(folder: string, path: string): Promise<void>;
 }
 
@@ -35,7 +39,7 @@ export interface Cipher {
   apply(file: Iterable<Buffer> | AsyncIterable<Buffer>): AsyncIterable<Buffer>;
 }
 
-/** Its message never has a private key. */
+/** An encryption or decryption error. Its message never contains a private key. */
 export class CipherError extends Error {
   override readonly name = 'CipherError';
 }
@@ -46,23 +50,24 @@ export interface Spool {
   read(): AsyncIterable<Buffer>;
 }
 
-/** An object appears whole or not at all, and never changes. Names are paths with `/`. Methods reject with a {@link StorageError}. */
+/** An object appears atomically, and never changes. Names are paths with `/`. Methods reject with a {@link StorageError}. */
 export interface Storage {
-  /** The storage as the user names it. It has no secret. */
+  /** The storage as the user names it, without any secret. */
   readonly description: string;
   /**
-   * The names below a folder at any depth, in ascending order. A subfolder that may not be read shows as one object
+   * Lists the names below a directory at any depth, in ascending order. A subdirectory that may not be read shows as one object
    * {@link UNLISTED}.
-   * @param folder ends with `/`
-   * @param after only greater names
-   * @param through no greater names
+   * @param directory ends with `/`
+   * @param after exclusive lower bound of the names
+   * @param through inclusive upper bound of the names
    */
   list(folder: string, after?: string, through?: string): Promise<string[]>;
   /** The caller may keep the buffers. A range ends early at the end of the object. */
   read(name: string, range?: ByteRange): AsyncIterable<Buffer>;
   /**
    * Stores a small object durably. Resolves to false, and changes nothing, if the name exists.
-   * @param isOwnName no other writer has other bytes for the name, so a storage without conditional writes need not look first
+   * @param isExclusiveName no other writer stores different bytes under this name, so a storage without conditional writes need not check
+   * first
    */
   create(name: string, bytes: Buffer, isOwnName?: boolean): Promise<boolean>;
   /**
@@ -74,7 +79,7 @@ export interface Storage {
   remove(name: string): Promise<void>;
   /** Whether a removal has left the bytes in the storage, as an old version. */
   keepsVersions?(): boolean;
-  /** Frees the space of unfinished uploads into a folder that are older than a time, or whose writer is known to have ended. */
+  /** Frees the space of unfinished uploads into a directory that are older than a time, or whose writer is known to have exited. */
   removeAbandoned(folder: string, beforeMs: number): Promise<void>;
 }
 

@@ -5,7 +5,7 @@
 import { basename, dirname } from 'node:path';
 import type { Platform } from './platform.js';
 
-/** The least number of hexadecimal digits in the unique part. */
+/** The minimum number of hexadecimal digits in the unique part. */
 export const UNIQUE_DIGITS = 12;
 const SUFFIX = new RegExp(`^-([1-9][0-9]{0,9})-[0-9a-f]{${UNIQUE_DIGITS},}$`);
 

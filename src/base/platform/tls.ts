@@ -1,15 +1,15 @@
 /**
  * The settings of TLS connections, and their errors.
  *
- * Settings are values with the certificates as bytes, and never change. A renewed certificate is a new object, which the
- * next connection takes. The platform prepares each object once, so use the same one for many connections.
+ * Settings are immutable values with the certificates as bytes. A renewed certificate is a new object, which the next connection uses. The
+ * platform prepares each object once, so use the same one for many connections.
  */
 
 export type TlsProtocol = 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3';
 
 /** A certificate with its key, which proves one side's identity. Both parts are in PEM form. */
 export interface TlsIdentity {
-  /** The certificate, followed by those that lead to its authority. */
+  /** The certificate, followed by the chain that leads to its CA. */
   readonly certificate: Buffer;
   readonly privateKey: Buffer;
   /** For an encrypted private key. */
@@ -18,7 +18,7 @@ export interface TlsIdentity {
 
 export interface TlsSettings {
   readonly identity?: TlsIdentity;
-  /** Certificates of the authorities that this side trusts, in PEM form. Without them: those that Node knows. */
+  /** The certificates of the CAs that this side trusts, in PEM form. Default: Node's built-in CAs. */
   readonly authorities?: readonly Buffer[];
   /** TLS 1.2 and 1.3 if absent. */
   readonly protocols?: readonly TlsProtocol[];
@@ -30,9 +30,9 @@ export interface TlsSettings {
 
 /** The settings of the side that opens a connection. */
 export interface TlsClientSettings extends TlsSettings {
-  /** The checks of the server's certificate. Redis checks the authority and not the name. */
+  /** The checks of the server's certificate. Redis checks the CA but not the name. */
   readonly verification: 'authority' | 'authority and name' | 'none';
-  /** The name that the server is told (SNI) and that its certificate is checked for. Otherwise the host's. */
+  /** The name that is sent to the server (SNI) and that its certificate is checked against. Default: the host name. */
   readonly serverName?: string;
 }
 
@@ -64,18 +64,18 @@ export interface CertificateDetails {
 /** Checks settings before a connection needs them. */
 export interface TlsChecks {
   /**
-   * @throws TlsError if no connection could use the settings: a missing or damaged certificate, a key that belongs to
-   * another one, a wrong password, an unknown cipher
+   * @throws TlsError if no connection could use the settings: a missing or corrupt certificate, a key that belongs to another certificate,
+   * a wrong password, an unknown cipher
    */
   check(settings: TlsSettings | TlsServerSettings): void;
   /**
    * Describes all certificates of a PEM text.
-   * @throws TlsError if there is none, or if one is damaged
+   * @throws TlsError if there is none, or if one is corrupt
    */
   certificates(pem: Buffer): readonly [CertificateDetails, ...CertificateDetails[]];
   /** The first of {@link certificates}. */
   certificate(pem: Buffer): CertificateDetails;
-  /** Whether some of the candidates claim to be the certificate's issuer, and none of those has signed it. */
+  /** Whether some of the candidates claim to be the certificate's issuer, but none of those has signed it. */
   hasWrongSignature(certificate: CertificateDetails, candidates: readonly CertificateDetails[]): boolean;
 }
 
@@ -83,7 +83,7 @@ export type TlsProblem =
   /** A certificate is not valid any more, or not yet. */
   | 'expired'
   | 'not yet valid'
-  /** The certificate was not issued by an authority that this side trusts. */
+  /** The certificate was not issued by a CA that this side trusts. */
   | 'unknown authority'
   /** The server's certificate is for another name. */
   | 'other name'
@@ -112,7 +112,7 @@ export class TlsError extends Error {
 
   constructor(
     readonly problem: TlsProblem,
-    /** In plain words, without the peer's address. */
+    /** A plain-language message, without the peer's address. */
     message: string,
     /** Only for the problem 'settings'. */
     readonly part: TlsSettingsPart | null = null,

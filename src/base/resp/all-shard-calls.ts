@@ -1,6 +1,6 @@
 /**
- * The calls of a script that concern all shards of a cluster. A client of a proxy takes the cluster for one server, so one shard's answer
- * would be wrong. The nodes and the proxy both refuse such calls.
+ * The commands in a script that concern all shards of a cluster. A client of a proxy sees the cluster as one server, so a single shard's
+ * reply would be wrong. The nodes and the proxy both refuse such calls.
  */
 import { isWord, toLowerAscii } from './ascii.js';
 import { keySlot } from './key-slot.js';
@@ -28,7 +28,7 @@ export function scopeOfCall(args: readonly string[]): number {
         args.findLast((_, at) => at % 2 === 1 && at > 1 && isWord(args[at - 1], 'match')) ?? '',
       );
     case 'info':
-      // Scripts look for the version there.
+      // `INFO server` is allowed, because scripts read the version from it.
       return args.length === 2 && second === 'server' ? NO_SLOTS : ALL_SLOTS;
     case 'cluster':
       return /^(?:slot-stats|countkeysinslot|getkeysinslot)$/.test(second) ? ALL_SLOTS : NO_SLOTS;

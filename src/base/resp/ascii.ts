@@ -13,10 +13,10 @@ const LOWER_A = 97;
 const LOWER_Z = 122;
 const CASE_BIT = 32;
 const NOT_ASCII = /[^\0-\x7f]/;
-/** Text from a file or from the embedding API may have such characters. */
+/** Matches characters above 0xff, which text from a file or from the embedding API may have. */
 const WIDE_CHARACTER = /[^\0-\xff]/;
 
-/** V8 ends the process when an array grows to some times as many. */
+/** A limit, because V8 aborts the process when an array grows to a few times this length. */
 const MOST_WORDS = 2 ** 24;
 
 /** Strings longer than this are quoted in a buffer. */
@@ -62,7 +62,7 @@ export function isWord(text: string, lowerCaseWord: string): boolean {
   return true;
 }
 
-/** Replaces line breaks by blanks, for a reply of one line. */
+/** Replaces line breaks by spaces, for a reply of one line. */
 export function withoutLineBreaks(text: string): string {
   if (!/[\r\n]/.test(text)) return text;
   return new StringBuilder().addReplaced(text, /[\r\n]/g, () => ' ').finish();
@@ -103,7 +103,7 @@ export function quoteBytes(bytes: string): string {
   return out + '"';
 }
 
-/** The bytes as one word for {@link splitWords}. They are quoted unless they are printable and have no blank or quote. */
+/** Formats bytes as one argument for {@link splitArgs}. They are quoted unless they are printable and have no space or quote. */
 export function asWord(bytes: string): string {
   return /^[!#-&(-~]+$/.test(bytes) ? bytes : quoteBytes(bytes);
 }
@@ -157,7 +157,7 @@ function isBlank(code: number): boolean {
   return code === 0x20 || (code >= 0x09 && code <= 0x0d);
 }
 
-/** The characters that end an unquoted word. Vertical tab and form feed are blanks, but do not end a word. */
+/** The characters that end an unquoted argument. Vertical tab and form feed are whitespace, but do not end an argument. */
 function endsWord(code: number): boolean {
   return code === 0x20 || code === 0x09 || code === 0x0a || code === 0x0d || code === 0;
 }
@@ -170,9 +170,9 @@ function hexDigit(code: number): number {
 }
 
 /**
- * Splits a line into words as Redis does for inline commands and configuration files. Blanks separate words. Double
- * quotes allow the escapes \n \r \t \b \a \xHH, single quotes only \'. Returns null if quotes are unbalanced, if a
- * closing quote is not followed by a blank, or if there are too many words.
+ * Splits a line into arguments as Redis does for inline commands and configuration files. Whitespace separates arguments. Double quotes
+ * allow the escapes \n \r \t \b \a \xHH, single quotes only \'. Returns null if quotes are unbalanced, if a closing quote is not followed
+ * by whitespace, or if there are too many arguments.
  */
 export function splitWords(line: string): string[] | null {
   const words: string[] = [];

@@ -21,7 +21,7 @@ export class ByteRange {
     return this;
   }
 
-  /** Refers to room for so many bytes from position 0 on, which the caller writes. */
+  /** Points the range at `length` bytes of its own buffer, from position 0, which the caller then writes. */
   reserve(length: number): this {
     return this.set(length > OWN_BYTES ? allocateBytes(length) : this.own, 0, length);
   }
@@ -46,7 +46,7 @@ export class ByteRange {
     return typeof element === 'number' ? this.setInteger(element) : this.setText(String(element));
   }
 
-  /** Lets go of the bytes, so that a large buffer does not stay in memory. */
+  /** Drops the reference to the bytes, so that a large buffer does not stay in memory. */
   clear(): void {
     this.set(NO_BYTES, 0, 0);
   }

@@ -1,11 +1,11 @@
 /**
- * Copies and compares ranges of buffers. A call into C++ takes longer than a short copy, and a loop over single bytes is slow
- * too. So these functions take four bytes at a time, through a DataView that each buffer gets once and keeps.
+ * Copies and compares ranges of buffers. A call into C++ takes longer than a short copy, and a loop over single bytes is slow too. So these
+ * functions process four bytes at a time, through a DataView that is cached on each buffer.
  */
 
 /**
- * Up to these lengths a loop is better than a call into C++. Under full load the call wins from half of them on, by some
- * nanoseconds. But after each sleep of the process its code has left the caches, and it takes a microsecond.
+ * Up to these lengths a loop is better than a call into C++. Under full load the call is a few nanoseconds faster from half of these
+ * lengths on. But after each sleep of the process the call's code has left the CPU caches, and it takes a microsecond.
  */
 const SHORT_COPY_BYTES = 384;
 const SHORT_COMPARISON_BYTES = 512;
@@ -79,7 +79,7 @@ export function copyBytes(
   to.setInt32(targetStart + last, from.getInt32(sourceStart + last, true), true);
 }
 
-/** Whether two ranges of one length are equal. It begins at the end, because names mostly differ there. */
+/** Whether two ranges of the same length are equal. The comparison starts at the end, because key names mostly differ there. */
 export function equalBytes(
   first: Buffer,
   firstStart: number,

@@ -7,15 +7,15 @@
 import { NodeHashing } from '../platform/node/hashing.js';
 
 const LONGEST_HASHED_KEY = 16_383;
-/** Numbers with fewer digits are too few to form long chains. */
+/** Numeric strings with fewer digits are too few to form long collision chains. */
 const FEWEST_COLLIDING_DIGITS = 7;
 const MOST_COLLIDING_DIGITS = 10;
-/** Begins an alias. No byte string has this character. */
+/** The first character of an alias. No byte string contains it. */
 const ALIAS_MARK = '\u0100';
 const ENTRIES_PER_SEGMENT = 2 ** 22;
 
 const hashing = new NodeHashing();
-/** Many maps stay empty, and a Map costs more than a command. This one is never written. */
+/** Shared by all empty maps, and never written. Many maps stay empty, and creating a Map costs more than a command. */
 const NO_SEGMENTS = [new Map<string, never>()];
 
 /** Whether V8's hash of the string is one that a peer can predict. */
@@ -27,7 +27,7 @@ export function hasWeakHash(key: string): boolean {
   return first > 0x30 && first <= 0x39;
 }
 
-/** A string that stands for the key alone, and that V8 hashes with its secret seed: the key itself, or an alias. */
+/** A string that uniquely represents the key, and that V8 hashes with its secret seed: the key itself, or an alias. */
 export function safeKeyOf(key: string): string {
   if (!hasWeakHash(key)) return key;
   return ALIAS_MARK + (key.length > LONGEST_HASHED_KEY ? hashing.sha256Hex(key) : key);

@@ -22,14 +22,14 @@ export class CommandWriter {
   buffer = NO_BYTES;
   /** The number of bytes written. */
   length = 0;
-  /** Set while a large argument has made the buffer a shared one. Others may hold it once the commands are complete. */
+  /** Set while a large argument has made the buffer a shared one. Other code may hold it once the commands are complete. */
   shared: SharedBuffer | null = null;
-  /** The buffer that the writer returns to afterwards. */
+  /** The private buffer that the writer returns to after using a shared one. */
   private unshared = NO_BYTES;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
   private capacity = 0;
 
-  /** @param largestKeptBytes a larger buffer is not kept for the next commands */
+  /** @param maxRetainedBytes a larger buffer is not kept for the next commands */
   constructor(
     private readonly largestKeptBytes = 1024 * 1024,
     private readonly memory = UNSHARED_BUFFERS,
@@ -55,7 +55,7 @@ export class CommandWriter {
     return this;
   }
 
-  /** One argument of two parts. */
+  /** Writes one argument that consists of a prefix and a payload. */
   prefixed(prefix: string, payload: Payload): this {
     const at = this.beginArgument(prefix.length + payload.length);
     const { buffer } = this;
@@ -157,7 +157,7 @@ export function encodeCommand(args: readonly string[]): Buffer {
   return encodeCommands([args]);
 }
 
-/** A request of at least one word, which stays valid. */
+/** Builds a request from at least one argument. The request stays valid. */
 export function requestOf(words: readonly string[]): Request {
   const request = new CommandWriter().words(words).locate(new Request());
   request.isKept = true;

@@ -6,7 +6,7 @@ export function isEventChannel(channel: string): boolean {
   return EVENT_PREFIXES.some((prefix) => channel.startsWith(prefix));
 }
 
-/** Null if the message is no event. */
+/** The key of a keyspace event; null if the message is not such an event. */
 export function keyOfEvent(channel: string, text: string): string | null {
   if (!isEventChannel(channel)) return null;
   return channel.startsWith('__keyspace@') ? channel.slice(channel.indexOf(':') + 1) : text;

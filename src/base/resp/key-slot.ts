@@ -12,7 +12,9 @@ const POLYNOMIAL = 0x1021;
 export const SLOT_COUNT = 16384;
 const SLOT_MASK = SLOT_COUNT - 1;
 
-/** Entry `256 * n + byte` is the CRC of this byte and `n` zeros. So four bytes take one step, whose lookups do not wait for each other. */
+/**
+ * Entry `256 * n + byte` is the CRC of this byte followed by `n` zeros. So four bytes are processed in one step, with independent lookups.
+ */
 const TABLE = crcTable();
 
 function crcTable(): Uint16Array {

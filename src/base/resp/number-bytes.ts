@@ -1,4 +1,4 @@
-/** Reads and writes numbers where they lie in a buffer. The rules are those of numbers.ts, and usual numbers need no string. */
+/** Reads and writes numbers in place in a buffer. The rules are those of numbers.ts, and common numbers need no intermediate string. */
 import { viewOf, writeLatin1 } from './byte-ranges.js';
 import { formatDouble, parseDouble, parseSafeInteger, SAFE_DIGITS } from './numbers.js';
 import { sliceBytes } from './short-bytes.js';
@@ -11,13 +11,13 @@ const CRLF = 0x0a0d;
 export const LONGEST_SAFE_INTEGER = 17;
 /** The length of the longest 64-bit integer with its sign. */
 export const LONGEST_INTEGER = 20;
-/** The room for {@link writeHeader}. */
+/** The space that {@link writeHeader} needs. */
 export const LONGEST_HEADER_BYTES = 28;
-/** Redis reads no longer text as a floating-point number. */
+/** The maximum length of a text that Redis parses as a floating-point number. */
 const LONGEST_DOUBLE = 5000;
-/** The room for {@link writeDouble}. */
+/** The space that {@link writeDouble} needs. */
 export const LONGEST_FORMATTED_DOUBLE = 32;
-/** Doubles have these powers exactly. */
+/** The powers of ten that a double represents exactly. */
 const POWERS_OF_TEN = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`));
 /** Below this magnitude, all numbers with six decimals are different doubles. */
 const SHORT_DECIMAL_LIMIT = 2 ** 32;

@@ -1,6 +1,5 @@
 /**
- * Numbers in byte strings: strict parsing as in Redis (no blanks, no plus sign, no leading zeros) and formatting of
- * doubles.
+ * Numbers in byte strings: strict parsing as in Redis (no spaces, no plus sign, no leading zeros) and formatting of doubles.
  *
  * A 64-bit integer is a JavaScript number only in the safe range. Larger values are bigints or text.
  */
@@ -77,8 +76,8 @@ export function parseUint64(text: string): bigint | null {
 }
 
 /**
- * Parses a double as Redis does with strtod: decimal numbers, hexadecimal ones, and `inf` or `infinity` with an
- * optional sign, in any case, without blanks. Returns NaN for other text, for `nan`, and for values out of range.
+ * Parses a double as Redis does with strtod: decimal numbers, hexadecimal ones, and `inf` or `infinity` with an optional sign, in any case,
+ * without spaces. Returns NaN for other text, for `nan`, and for values out of range.
  */
 export function parseDouble(text: string): number {
   const length = text.length;

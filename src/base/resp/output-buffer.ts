@@ -68,14 +68,14 @@ export class OutputBuffer implements ReplySink {
   lastError = '';
   /** Replies are dropped, but errors are still counted. Used for CLIENT REPLY and closed clients. */
   isMuted = false;
-  /** Set while a command writes its reply. It is asked only when the output grows by a chunk. */
+  /** Set while a command writes its reply. The limit is checked only when the output grows by a chunk. */
   limit: { readonly replyLimitBytes: number } | null = null;
 
   private chunk = NO_BYTES;
   /** The length of the chunk. Reading it from a Buffer takes longer. */
   private chunkBytes = 0;
   private used = 0;
-  /** The last output did not fit into a small chunk, so the next one probably does not either. */
+  /** Whether the last output exceeded a small chunk, in which case the next one probably does too. */
   private wasLarge = false;
   /** Complete pieces that precede the current chunk. */
   private pieces: Buffer[] = [];
@@ -261,7 +261,7 @@ export class OutputBuffer implements ReplySink {
     if (this.holds !== null) releaseAll(this.takeHolds()!);
   }
 
-  /** Takes back what was written since {@link pendingBytes} had this value. */
+  /** Discards what was written since {@link pendingBytes} had this value. */
   truncate(length: number): void {
     if (length >= this.pendingBytes) return;
     this.closeChunk();
@@ -285,14 +285,19 @@ export class OutputBuffer implements ReplySink {
     }
   }
 
-  /** Hands over the holds of the unwritten bytes. The caller then calls {@link take}, and later {@link send}. */
+  /**
+   * Transfers the references to the shared buffers of the unwritten bytes to the caller, which then calls {@link take}, and later
+   * {@link send}.
+   */
   takeHolds(): SharedBuffer[] | null {
     const { holds } = this;
     this.holds = null;
     return holds;
   }
 
-  /** Removes and returns all bytes, so that the caller can send them later. They are copied unless it has taken their holds. */
+  /**
+   * Removes and returns all bytes, so that the caller can send them later. They are copied unless the caller has called {@link takeHolds}.
+   */
   take(): Buffer[] {
     if (this.holds !== null) {
       const copy = allocateBytes(this.pendingBytes);
@@ -339,7 +344,7 @@ export class OutputBuffer implements ReplySink {
     if (connection.bufferedBytes === 0) this.pool.release(chunk);
   }
 
-  /** Writes bytes that were taken earlier, and takes their holds back. */
+  /** Writes bytes that were removed with {@link take}, and takes back the references to their shared buffers. */
   send(connection: Connection, pieces: readonly Buffer[], holds: SharedBuffer[] | null): void {
     if (holds === null) {
       for (const piece of pieces) connection.write(piece);
@@ -365,7 +370,7 @@ export class OutputBuffer implements ReplySink {
     for (const chunk of pieceChunks) if (chunk !== null) this.pool.release(chunk);
   }
 
-  /** Appends a piece in a buffer of its own, which the caller fills. */
+  /** Appends a piece in a dedicated buffer, which the caller fills. */
   private appendRoom(length: number): Buffer {
     this.checkLimit(length);
     const shared = length < this.minSharedBytes ? null : SharedBuffer.allocate(this.pool.memory, length);

@@ -40,7 +40,7 @@ export class PayloadFraming {
 
   constructor(private readonly sink: PayloadSink) {}
 
-  /** Takes bytes from the master. The chunk may be reused when this method returns. */
+  /** Handles bytes from the master. The chunk may be reused when this method returns. */
   push(chunk: Buffer): void {
     switch (this.phase.kind) {
       case 'header':

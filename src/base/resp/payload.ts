@@ -17,7 +17,7 @@ export interface PayloadRange {
 
 export type Payload = string | PayloadRange;
 
-/** A string, unless the payload has at least `minRangeBytes`. */
+/** The payload as a string, or as a range of the buffer if it has at least `minRangeBytes`. */
 export function payloadIn(
   bytes: Buffer,
   start: number,

@@ -1,11 +1,12 @@
 /**
- * A pattern that is tried on many texts, as by KEYS and the scans. It compares its plain beginning as words. For the rest it keeps
- * one bit for each place that the text may have reached, so a byte costs one look-up, whatever the pattern has there.
+ * A glob pattern that is compiled for matching many texts, as by KEYS and the scans. Its literal prefix is compared a machine word at a
+ * time. For the rest it keeps one bit for each pattern position that the text may have reached, so a byte costs one table lookup, whatever
+ * the pattern has there.
  */
 import { allocateBytes, equalBytes, writeLatin1 } from './byte-ranges.js';
 import { matchOne, rangeMatchesGlob } from './glob.js';
 
-/** The bits of a small integer, less the one for the end. */
+/** The bits of a V8 small integer, minus the bit for the end of the pattern. */
 const MOST_ELEMENTS = 29;
 const LONGEST_PREPARED = 256;
 const BYTE_VALUES = 256;
@@ -22,7 +23,7 @@ class PreparedGlob {
   /** For each byte: the elements that match it. */
   private readonly masks = new Int32Array(BYTE_VALUES);
 
-  /** The calls of one scan have the same pattern, and prepare it once. */
+  /** Compiles a pattern. The calls of one scan have the same pattern, which is compiled only once. */
   prepare(pattern: string): this {
     if (pattern === this.pattern) return this;
     this.pattern = pattern;

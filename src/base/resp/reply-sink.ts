@@ -18,7 +18,7 @@ export interface ReplySink {
 
   ok(): void;
   simple(text: string): void;
-  /** `text` begins with an error code, e.g. `ERR syntax error`. Line breaks become blanks. */
+  /** `text` begins with an error code, e.g. `ERR syntax error`. Line breaks become spaces. */
   error(text: string): void;
   integer(value: number): void;
   /** For integers beyond the safe range. */

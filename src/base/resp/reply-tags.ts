@@ -16,7 +16,7 @@ export function tagOf(sequenceNumber: number, lengthBytes: number): number {
   return ((sequenceNumber & 0x3f) << 12) | (lengthBytes & 0xfff);
 }
 
-/** Returns the index after the line. */
+/** Writes a tag, and returns the index after its line. */
 export function writeTag(target: Buffer, at: number, tag: number): number {
   target[at] = AT;
   target[at + 1] = EQUALS;

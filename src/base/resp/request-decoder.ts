@@ -32,15 +32,21 @@ export const enum Decoded {
 
 const LONGEST_NAME_BYTES = 32;
 const INLINE_LIMIT_BYTES = 64 * 1024;
-/** A line of short words grows to more than three times its size. An idle client must not hold that. */
+/**
+ * The maximum size of the inline command buffer that is retained. A line of short arguments grows to more than three times its size, and an
+ * idle client must not hold that.
+ */
 const LARGEST_KEPT_INLINE_BYTES = 4096;
 const MOST_ARGUMENTS_UNAUTHENTICATED = 10;
 const LONGEST_BULK_UNAUTHENTICATED_BYTES = 16384;
-/** The most that one read adds. */
+/** The maximum that one read adds. */
 const CHUNK_BYTES = 64 * 1024;
 /** The first limit for the buffer of a large command, so that an announced length takes no memory before its bytes arrive. */
 const FIRST_RESERVE_BYTES = 2 * 1024 * 1024;
-/** Each step copies the command into new pages. Reserved pages cost nothing until they are written. */
+/**
+ * The growth factor of a large command's buffer. Each step copies the command into new pages, and reserved pages cost nothing until they
+ * are written.
+ */
 const RESERVE_FACTOR = 8;
 /** Room for the options after a large value. */
 const TRAILING_BYTES = 256;
@@ -69,11 +75,11 @@ export class RequestDecoder {
   authenticated = true;
   /** The value of `proto-max-bulk-len`. */
   maxBulkBytes = 512 * 1024 * 1024;
-  /** The error for an argument of this size if the memory does not allow it; otherwise null. */
+  /** Returns the error for an argument of this size if the memory does not allow it; otherwise null. */
   refusalOfBulk: ((bytes: number) => string | null) | null = null;
   /** The bytes of all commands returned so far, exactly as received. Replication offsets count these. */
   consumedBytes = 0;
-  /** The peer sends what it announces, so a large command gets its whole buffer at once. */
+  /** Whether the peer is trusted to send the lengths that it announces, so that a large command gets its whole buffer immediately. */
   trustsLengths = false;
 
   /** The input from the start of the next command up to `end`. */
@@ -81,7 +87,7 @@ export class RequestDecoder {
   private position = 0;
   private end = 0;
   private owner: 'caller' | 'pool' | 'decoder' = 'caller';
-  /** Set while the decoder's own buffer is large. Consumed bytes never change, so others may hold them. */
+  /** Set while the decoder's own buffer is large. Consumed bytes never change, so other code may hold them. */
   private shared: SharedBuffer | null = null;
   private inlineWriter: CommandWriter | null = null;
   /** The length of the last inline command, as received. */
@@ -89,11 +95,11 @@ export class RequestDecoder {
 
   // The state of a command that has arrived in part.
   private argumentCount = 0;
-  /** Its missing arguments; 0 between commands. */
+  /** The number of arguments that the partial command still lacks; 0 between commands. */
   private remaining = 0;
-  /** Its bytes that have been checked. */
+  /** The bytes of the partial command that have been checked. */
   private checkedBytes = 0;
-  /** The length of the bulk string after these bytes; -1 before its header is read. */
+  /** The length of the bulk string that follows the checked bytes; -1 before its header is read. */
   private bulkLength = -1;
   /** The missing bytes of a bulk string that is too long, and the bytes that were dropped of such strings. */
   private bytesToDrop = 0;
@@ -126,8 +132,8 @@ export class RequestDecoder {
   }
 
   /**
-   * The most input that moves no large command. The caller feeds a longer chunk in two parts, and takes the complete commands between
-   * them. So a buffer is hardly larger than its command, and can stay as the value.
+   * The maximum input that can be fed without moving a large command to a new buffer. The caller feeds a longer chunk in two parts, and
+   * decodes the complete commands in between. So a buffer is hardly larger than its command, and can be kept as the value.
    */
   get fittingBytes(): number {
     return this.shared === null || this.end === this.buffer.length ? Infinity : this.buffer.length - this.end;
@@ -168,7 +174,7 @@ export class RequestDecoder {
   /** Frees the memory reserved for bytes that have not arrived. It is allocated again when they do. */
   releaseSpare(): void {
     const usedBytes = this.end - this.position;
-    // A large block is rounded up, so its copy would have spare bytes again.
+    // Some spare bytes are tolerated, because a large block is rounded up, so its copy would have spare bytes again.
     const toleratedBytes = usedBytes < LARGE_BULK_BYTES ? 0 : usedBytes / 4;
     if (this.spareBytes > toleratedBytes) this.moveTo(this.memory.allocate(usedBytes), 'decoder');
   }
@@ -240,8 +246,8 @@ export class RequestDecoder {
   }
 
   /**
-   * The next size on the way to the announced length. The last step fits the command.
-   * So equal commands take equal memory, however their bytes arrive.
+   * The next buffer size on the way to the announced length. The last step fits the command exactly, so equal commands use equal memory,
+   * however their bytes arrive.
    */
   private reserveFor(neededBytes: number): number {
     const { announcedBytes } = this;
@@ -292,7 +298,7 @@ export class RequestDecoder {
 
   private inline(request: Request): Decoded {
     const { buffer, position } = this;
-    // Without this check a client that begins with TLS might wait for a reply for ever.
+    // Without this check a client that begins with TLS might wait for a reply forever.
     if (
       buffer[position] === TLS_HANDSHAKE &&
       position + 1 < this.end &&
@@ -390,7 +396,7 @@ export class RequestDecoder {
     return count;
   }
 
-  /** Redis accepts any bytes in the place of a line end. The log and the replicas must get CRLF. */
+  /** Redis accepts any two bytes instead of a line end, but the AOF and the replicas must get CRLF. */
   private correctLineEnd(position: number): number {
     this.buffer[position] = CR;
     this.buffer[position + 1] = LF;

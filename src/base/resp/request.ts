@@ -1,6 +1,6 @@
 /**
- * A command as ranges of bytes. Handlers read their arguments where these lie, and make strings only of those that they need
- * as text. The buffer always has the whole command in canonical RESP, so its bytes can go unchanged to the log and the replicas.
+ * A command as ranges of bytes. Handlers read their arguments in place, and make strings only of those that they need as text. The buffer
+ * always has the whole command in canonical RESP, so its bytes can go unchanged to the AOF and the replicas.
  *
  * A request is valid while its command is executed. Code that needs it for longer calls {@link Request.keep}.
  */
@@ -21,11 +21,11 @@ const UPPER_A = 65;
 const UPPER_Z = 90;
 /** A line end as a little-endian word. */
 const CRLF = 0x0a0d;
-/** Redis allows 2^31 - 1. An array of more than about 10^8 elements makes V8 end the process. */
+/** Redis allows 2^31 - 1 arguments, but an array of more than about 10^8 elements makes V8 abort the process. */
 export const MOST_ARGUMENTS = 32 * 1024 * 1024;
-/** The positions of more arguments are not kept for the next command. */
+/** An array of positions for more arguments than this is not reused for the next command. */
 const MOST_KEPT_ARGUMENTS = 1024;
-/** One for each bit of a positive small integer. */
+/** One argument for each bit of a positive V8 small integer. */
 export const MOST_HASHED_ARGUMENTS = 30;
 
 /** The kept copies of short commands share small pages, because a new buffer costs more than a command. */
@@ -34,7 +34,7 @@ const LONGEST_PAGED_BYTES = 256;
 let page = NO_BYTES;
 let pageUsedBytes = PAGE_BYTES;
 
-/** Their bounds share pages too. */
+/** The argument positions of kept commands share pages too. */
 const PAGE_WORDS = 512;
 const MOST_PAGED_WORDS = 128;
 const NO_BOUNDS: Uint32Array = new Uint32Array(0);
@@ -58,9 +58,9 @@ export class Request {
   /** The range of the whole command. */
   start = 0;
   end = 0;
-  /** Set if the command is worth holding in its buffer, instead of a copy. */
+  /** Set if the command is large enough to be held in its shared buffer instead of being copied. */
   shared: SharedBuffer | null = null;
-  /** The request has its own copy of the bytes. */
+  /** Whether the request has its own copy of the bytes. */
   isKept = false;
   /** Bit `i` is set if `keyHashes[i]` has the hash of argument `i` as a key. Prefetching computes them. */
   hashedKeys = 0;
@@ -85,7 +85,7 @@ export class Request {
     }
     at += 2;
     if (2 * count > this.bounds.length) {
-      // An announced count takes no memory before its bytes arrive.
+      // Checked first, so that an announced argument count allocates no memory before its bytes arrive.
       if (at + count * SHORTEST_ARGUMENT_BYTES > limit) return false;
       this.bounds = allocateBounds(2 * count);
     }
@@ -111,7 +111,7 @@ export class Request {
     return true;
   }
 
-  /** Saves {@link locate} for code that writes a command itself. It sets the arguments in their order, and then the command. */
+  /** For code that writes a command itself and can skip {@link locate}: it sets the arguments in order, and then the command. */
   setArgument(index: number, start: number, end: number): void {
     const { bounds } = this;
     if (2 * index >= bounds.length) (this.bounds = allocateBounds(4 * (index + 1))).set(bounds);
@@ -142,7 +142,7 @@ export class Request {
     if (this.bounds.length > 2 * MOST_KEPT_ARGUMENTS) this.bounds = NO_BOUNDS;
   }
 
-  /** A request with the same arguments that stays valid. */
+  /** Returns a request with the same arguments that stays valid after the command has run. */
   keep(): Request {
     if (this.isKept) return this;
     const kept = new Request();

@@ -1,9 +1,10 @@
 /**
- * A large buffer that several parts use without a copy. docs/internals/large-values.md follows a value through them.
+ * A large, reference-counted buffer that several components use without a copy. docs/internals/large-values.md follows a value through
+ * them.
  *
- * **Whoever keeps bytes beyond a call holds their buffer. Only an exclusive holder may change bytes that have been written, and the
- * last release frees the buffer.** A holder that cannot tell when its use ends never releases, and leaves the buffer to the garbage
- * collector. It must then stay reachable as long as any view of the bytes.
+ * **Whoever keeps bytes beyond a call holds their buffer. Only an exclusive holder may change bytes that have been written, and the last
+ * release frees the buffer.** A holder that cannot tell when its use ends never releases, and leaves the buffer to the garbage collector.
+ * That holder must then stay reachable as long as any view of the bytes.
  */
 import { allocateBytes } from './byte-ranges.js';
 
@@ -23,7 +24,7 @@ export const UNSHARED_BUFFERS: BufferSource = {
   free: () => undefined,
 };
 
-/** Some bytes of a buffer that their user holds. */
+/** A range of a shared buffer, with a reference that its user holds. */
 export interface HeldRange {
   readonly shared: SharedBuffer;
   readonly start: number;
@@ -31,7 +32,7 @@ export interface HeldRange {
 }
 
 export class SharedBuffer {
-  /** The creator is the first. */
+  /** The reference count. The creator is the first holder. */
   private count = 1;
 
   constructor(
@@ -51,7 +52,10 @@ export class SharedBuffer {
     return this.count === 1;
   }
 
-  /** Holders count only the bytes that they use, so they copy a small part instead of keeping the whole buffer in memory. */
+  /**
+   * Whether to hold the buffer rather than copy from it. Holders account only for the bytes that they use, so they copy a small part
+   * instead of keeping the whole buffer in memory.
+   */
   isWorthHolding(usedBytes: number): boolean {
     return 4 * usedBytes >= 3 * this.bytes.length;
   }

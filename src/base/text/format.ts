@@ -1,4 +1,4 @@
-/** Amounts as short texts, for the terminal and for the page. Pure, and without imports, because browsers run it too. */
+/** Formats amounts as short texts, for the terminal and for the dashboard. Pure, and without imports, because browsers run it too. */
 
 const BYTE_UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];
 

@@ -16,7 +16,7 @@ export class SilenceLimit {
     if (this.limitMs !== null) this.timer ??= this.timers.after(this.limitMs, this.onExceeded);
   }
 
-  /** The server has sent something. A long reply may take any time as long as its bytes arrive. */
+  /** Restarts the timeout, because the server has sent something. A long reply may take any time as long as its bytes keep arriving. */
   refresh(): void {
     if (this.timer === null) return;
     this.stop();

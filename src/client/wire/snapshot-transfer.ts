@@ -17,7 +17,7 @@ export interface TransferListener {
   onFrame(frame: PayloadFrame): void;
 }
 
-/** Null when the master sent no snapshot and continues the stream. */
+/** The transferred snapshot; null when the master sent none and continues the stream. */
 export type TransferredSnapshot = { readonly frame: PayloadFrame; readonly sizeBytes: number } | null;
 
 /** The reason for a missing snapshot: the master refused, the connection was lost, or the target could not write. */

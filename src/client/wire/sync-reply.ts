@@ -21,7 +21,7 @@ export interface SyncReplyListener {
 
 export class SyncReply {
   private readonly framing: PayloadFraming;
-  /** Null once the snapshot has started. */
+  /** The status line so far; null once the snapshot has started. */
   private line: string | null = '';
 
   constructor(private readonly listener: SyncReplyListener) {

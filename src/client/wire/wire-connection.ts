@@ -40,7 +40,7 @@ export interface BytesListener {
 }
 
 export class WireConnection {
-  /** Runs during {@link read} and {@link receiveBytes}. A caller of {@link readMessage} may start it. */
+  /** The read timeout. It runs during {@link read} and {@link receiveBytes}, and a caller of {@link readMessage} may start it. */
   readonly silence: SilenceLimit;
   private readonly connection: Connection;
   private readonly reader = new ReplyReader();

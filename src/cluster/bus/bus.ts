@@ -12,23 +12,25 @@ import { LinkProof, type BusSecrets } from './link-proof.js';
 
 /** The delay before the next attempt after a failed connection. (Redis: the next run of clusterCron) */
 const RETRY_MS = 100;
-/** When a machine with many shards is down, each server of the other machines tries each of its servers. */
+/**
+ * The retry delay for links that no election depends on. It is long because every server retries every server of a machine that is down.
+ */
 const SLOW_RETRY_MS = 2000;
 
-/** The limit of a link that a peer has opened. It carries only replies to PINGs, and anybody can send those. */
+/** The send buffer limit of an incoming link. It carries only PONGs, and anybody can send the PINGs that cause them. */
 const MOST_UNREAD_REPLY_BYTES = 4 * 1024 * 1024;
 
 export interface BusHandler {
   /** The link to a node is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
   onMessage(link: BusLink, bytes: Buffer): void;
-  /** The peer sent bytes that are not a message, or is not admitted. The link closes next. */
+  /** The peer sent invalid bytes or failed authentication. The link closes next. */
   onGarbage(link: BusLink): void;
   /** The link to a node broke, or could not be connected. */
   onLinkBroken(node: KnownNode, error: Error | null): void;
-  /** The wait before the next attempt after {@link onLinkBroken}; null: the usual one. */
+  /** The delay before reconnecting after {@link onLinkBroken}; null for the default. */
   quickRetryMs(node: KnownNode): number | null;
-  /** No election depends on the link to this node. */
+  /** Whether no election depends on the link to this node. */
   mayRetrySlowly(node: KnownNode): boolean;
 }
 
@@ -188,7 +190,7 @@ export class Bus implements BusLinkHandler {
 
   onSecretsChanged(): void {
     for (const link of [...this.links()]) {
-      // A link from the time without secrets cannot catch up on the exchange.
+      // A link opened without secrets cannot authenticate later.
       if (link.hasProof === this.hasSecrets) link.onSecretsChanged();
       else this.closeLink(link);
     }
@@ -232,7 +234,7 @@ export class Bus implements BusLinkHandler {
     if (link.direction === 'from' || node === null || this.outgoing.get(node) !== link) return;
     this.outgoing.delete(node);
     node.isLinked = false;
-    // The delay prevents a tight loop with a peer that accepts connections and closes them at once.
+    // The delay prevents a tight loop with a peer that accepts connections and closes them immediately.
     const { nowMs, timers, handler } = this.parts;
     const lived = link.isConnected && nowMs() - link.createdAtMs >= RETRY_MS;
     const retry = (): void => {

@@ -46,7 +46,7 @@ export type Decoded =
   | { readonly outcome: 'message'; readonly message: Message; readonly unknownExtensions: readonly number[] }
   /** Another version of the protocol. Redis does not log it. */
   | { readonly outcome: 'other-version' }
-  /** A message type of a newer release. Its header is valid all the same, unless it is null. */
+  /** A message type of a newer release. The header is still usable unless it is null. */
   | { readonly outcome: 'unknown-type'; readonly typeNumber: number; readonly header: MessageHeader | null }
   /** The length in the header differs from the length of the content. */
   | { readonly outcome: 'wrong-length'; readonly type: MessageType; readonly expectedBytes: number }
@@ -60,9 +60,9 @@ const HOSTNAME_FORM = /^[0-9A-Za-z.-]{0,255}$/;
 const HUMAN_NAME_FORM = /^[^!#$%&()*+:;<>?@[\]^{|}~ ,="\\\x00-\x1f\x7f]*$/;
 
 /**
- * @param bytes one whole message, at least as long as a header. The bitmaps in the result are views of these bytes: a
- * caller that keeps one must copy it
- * @param minRangeBytes a published message of this size stays in the bytes too
+ * @param bytes one complete message, at least as long as a header. The bitmaps in the result are views of these bytes, so a caller that
+ * keeps one must copy it
+ * @param minRangeBytes a published message of at least this size is also returned as a view
  */
 export function decodeMessage(bytes: Buffer, minRangeBytes = Infinity): Decoded {
   if (bytes.readUInt16BE(HeaderAt.version) !== PROTOCOL_VERSION) return { outcome: 'other-version' };

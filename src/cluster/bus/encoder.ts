@@ -32,11 +32,11 @@ export function lengthWithoutExtensions(body: MessageBody): number {
   return HEADER_BYTES + payloadBytes(body);
 }
 
-/** @param room gets the message; by default a new buffer */
+/** @param target the buffer to encode into; by default a new one */
 export function encodeMessage({ header, body }: Message, room?: Buffer): Buffer {
   const extensions = 'extensions' in body ? encodeExtensions(body.extensions) : [];
   const length = lengthWithoutExtensions(body) + totalLength(extensions);
-  // From Node's pool, because memory of its own costs more than the rest of a PUBLISH.
+  // Allocate from Node's pool, because a separate allocation costs more than the rest of a PUBLISH.
   const bytes = room?.subarray(0, length) ?? Buffer.allocUnsafe(length);
   bytes.fill(0, 0, 'message' in body ? HEADER_BYTES : length);
   writeHeader(bytes, header);
@@ -147,7 +147,7 @@ function writeGossip(bytes: Buffer, entry: GossipEntry, at: number): void {
   bytes.writeUInt16BE(entry.secondaryPort, at + GossipAt.secondaryPort);
 }
 
-/** In the order of their type numbers. Empty names are left out. */
+/** Encodes the ping extensions in the order of their type numbers. Empty names are left out. */
 function encodeExtensions(extensions: Extensions): Buffer[] {
   const encoded: Buffer[] = [];
   if (extensions.hostname !== '') encoded.push(nameExtension(ExtensionType.hostname, extensions.hostname));
@@ -188,7 +188,7 @@ function writeId(bytes: Buffer, id: NodeId, at: number): void {
   writeText(bytes, id, at, ID_BYTES);
 }
 
-/** Expects a field of zeros. */
+/** Writes text into a field that is already zeroed. */
 function writeText(bytes: Buffer, text: string, at: number, fieldBytes: number): void {
   bytes.latin1Write(text, at, fieldBytes);
 }

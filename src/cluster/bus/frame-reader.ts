@@ -1,15 +1,15 @@
 /**
- * Cuts the stream of a bus connection into messages.
+ * Splits the stream of a bus connection into messages.
  *
- * It reads only the start of each message. It takes memory in proportion to the received bytes, not to an announced length.
- * After bytes that are not a message, or an announced length above the limit, the stream is unusable.
+ * It parses only the start of each message, and allocates in proportion to the received bytes, not to an announced length. After invalid
+ * bytes, or an announced length above the limit, the stream is unusable.
  */
 import { NO_BYTES } from '../../base/resp/byte-ranges.js';
 import { UNSHARED_BUFFERS } from '../../base/resp/shared-buffer.js';
 import { HEADER_BYTES, HeaderAt, MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES, SIGNATURE } from './layout.js';
 import { MESSAGE_TYPES } from './message.js';
 
-/** Up to the type, which decides the greatest length of a message. */
+/** The length of the header up to and including the type, which determines the maximum length of the message. */
 const HEAD_BYTES = HeaderAt.type + 2;
 const SIGNATURE_NUMBER = Buffer.from(SIGNATURE, 'latin1').readUInt32BE(0);
 /** The buffer of an incomplete message is at most so many times as large as the received bytes. */
@@ -19,7 +19,7 @@ export class FrameReader {
   /** The received bytes of an incomplete message. */
   heldBytes = 0;
   private partial = NO_BYTES;
-  /** The length of that message; {@link HEAD_BYTES} until its head has arrived. */
+  /** The length of the incomplete message; {@link HEAD_BYTES} until its first bytes have arrived. */
   private wantedBytes = HEAD_BYTES;
   private isBroken = false;
 

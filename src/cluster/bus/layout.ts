@@ -29,7 +29,7 @@ export const HeaderAt = {
   flags: 2250,
   state: 2252,
   messageFlags: 2253,
-  /** Redis leaves this byte empty and does not read it. */
+  /** Vedette's flags, in a byte that Redis neither sets nor reads. */
   ownFlags: 2255,
 } as const;
 
@@ -48,11 +48,11 @@ export const GossipAt = {
 export const MessageFlag = { paused: 1, forceAck: 2, extensions: 4 } as const;
 
 export const OwnFlag = { preferredZone: 1, cannotWrite: 2, shardElections: 4, leadsShard: 8 } as const;
-/** The upper bits of the same byte are the handicap. */
+/** The upper bits of the `vedetteFlags` byte hold the election penalty. */
 export const HANDICAP_SHIFT = 4;
 
 export const ExtensionType = { hostname: 0, humanName: 1, forgottenNode: 2, shardId: 3 } as const;
-/** The later types differ between the two. Redis has only one: the secret of the connections for its moves of slots. */
+/** Extension types from 4 on differ between Redis and Valkey. Redis has only one: the secret for its slot migration connections. */
 export const RedisExtensionType = { internalSecret: 4 } as const;
 export const ValkeyExtensionType = {
   clientIpv4: 4,

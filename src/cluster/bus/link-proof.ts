@@ -1,10 +1,11 @@
 /**
- * The exchange in which both ends of a bus link prove one of `cluster-bus-secrets`, without disclosing it. Pure.
+ * The challenge-response exchange in which both ends of a bus link prove that they know one of `cluster-bus-secrets`, without disclosing
+ * it. Pure.
  *
- * Each end sends a random challenge. Once it has the peer's challenge, it sends a digest of both for each of its secrets, and
- * repeats that whenever its secrets change. So a link outlasts a rotation, unless the peer lacks the new secret.
+ * Each end sends a random challenge. Once it has the peer's challenge, it sends a digest of both for each of its secrets, and repeats that
+ * whenever its secrets change. So a link survives a rotation, unless the peer lacks the new secret.
  *
- * The frames have a version that no bus message has. Nodes without secrets, and those of Redis, ignore them.
+ * The frames have a protocol version that no bus message has, so Redis nodes and nodes without secrets ignore them.
  */
 import type { Hashing, Randomness } from '../../base/platform/platform.js';
 import { HEADER_BYTES, HeaderAt, SIGNATURE } from './layout.js';
@@ -22,7 +23,7 @@ export interface BusSecrets {
   readonly hash: Hashing;
   readonly random: Randomness;
   accepted(): readonly string[];
-  /** Links without a proof are admitted too. */
+  /** Whether unauthenticated links are accepted too. */
   areOptional(): boolean;
 }
 
@@ -51,7 +52,7 @@ export class LinkProof {
     const { secrets, peerDigests } = this;
     if (secrets.areOptional()) return 'admitted';
     if (peerDigests.length === 0) return 'pending';
-    // The time to compare two hashes tells nothing about a digest.
+    // Compare hashes of the digests, so that the timing of the comparison reveals nothing.
     const hashOf = (digest: string): string => secrets.hash.sha256Hex(digest);
     const expected = this.digestsOf(!this.isInitiator).map(hashOf);
     return peerDigests.some((digest) => expected.includes(hashOf(digest))) ? 'admitted' : 'refused';
@@ -77,7 +78,7 @@ export class LinkProof {
     });
   }
 
-  /** The digests of the two ends differ, so a peer cannot send back the ones that it has got. */
+  /** The two ends compute different digests, so a peer cannot reflect the ones that it has received. */
   private digestsOf(isOfInitiator: boolean): string[] {
     const { secrets, challenge, peerChallenge } = this;
     if (peerChallenge === null) return [];

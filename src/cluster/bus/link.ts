@@ -1,11 +1,10 @@
 /**
  * One connection of the bus, opened by this node (`to`) or by another one (`from`).
  *
- * It splits the stream into messages and does not interpret them. {@link BusLink.flush} writes the collected messages
- * together. Messages that were sent before the connection was established follow the one that the handler sends in
- * `onConnected`.
+ * It splits the stream into messages and does not interpret them. {@link BusLink.flush} writes the queued messages together. Messages
+ * queued before the connection was established follow the one that the handler sends in `onConnected`.
  *
- * With a {@link LinkProof} no message passes in either direction until the peer is admitted.
+ * With a {@link LinkAuthenticator} no message passes in either direction until the peer is authenticated.
  */
 import { pushAll } from '../../base/platform/arrays.js';
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
@@ -19,15 +18,15 @@ import { isProofFrame, type LinkProof } from './link-proof.js';
 export interface BusLinkHandler {
   /** A `to` link is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
-  /** A whole message. The bytes are valid only during the call. */
+  /** A complete message. The bytes are valid only during the call. */
   onMessage(link: BusLink, bytes: Buffer): void;
-  /** The peer sent bytes that are not a message, or is not admitted. The link closes next. */
+  /** The peer sent invalid bytes or failed authentication. The link closes next. */
   onGarbage(link: BusLink): void;
   /** The connection is closed. Not called after {@link BusLink.close}. */
   onClosed(link: BusLink, error: Error | null): void;
 }
 
-/** Limit of the messages that wait for a connection, or for the proof of their sender. Above it messages are dropped. */
+/** The limit for messages that wait for a connection or for their sender's authentication. Messages above it are dropped. */
 const MAX_WAITING_BYTES = 1024 * 1024;
 
 /** Joins the messages of a link for one write. Broadcasts give all links the same messages, which are then copied only once. */
@@ -35,7 +34,7 @@ export class MessageJoiner {
   private messages: readonly Buffer[] = [];
   private joined: Buffer | null = null;
 
-  /** Always a copy. */
+  /** Concatenates the messages. The result never shares memory with them. */
   join(messages: readonly Buffer[]): Buffer {
     const isSame =
       messages.length === this.messages.length && messages.every((bytes, at) => bytes === this.messages[at]);
@@ -46,13 +45,13 @@ export class MessageJoiner {
 }
 
 export class BusLink implements ConnectionHandler {
-  /** Null for a `from` link until its node is known. */
+  /** The peer node; null for a `from` link until it is known. */
   node: KnownNode | null;
-  /** For a `to` link: it is established, and the peer is admitted. */
+  /** For a `to` link: the connection is established, and the peer is authenticated. */
   isConnected: boolean;
   isAdmitted: boolean;
   private isEstablished: boolean;
-  /** A peer whose own secrets are optional sends messages before the exchange has ended. */
+  /** Messages received before authentication has finished, from a peer whose secrets are optional. */
   private readonly earlyMessages: Buffer[] = [];
   private earlyBytes = 0;
   private connection: Connection | null = null;
@@ -78,7 +77,7 @@ export class BusLink implements ConnectionHandler {
     this.isAdmitted = proof === null || proof.verdict === 'admitted';
   }
 
-  /** Sets the connection. A link that was closed before destroys it. */
+  /** Sets the connection, or destroys it if the link is already closed. */
   attach(connection: Connection): void {
     this.connection = connection;
     if (this.isClosed) connection.destroy();
@@ -119,7 +118,7 @@ export class BusLink implements ConnectionHandler {
     while (this.queuedBytes > MAX_WAITING_BYTES) this.queuedBytes -= this.queue.shift()?.length ?? 0;
   }
 
-  /** Writes the queued messages at once, if the link is connected. */
+  /** Writes the queued messages together, if the link is connected. */
   flush(joiner = new MessageJoiner()): void {
     const { queue, queuedHolds, connection } = this;
     if (this.isClosed || !this.isConnected || connection === null || queue.length === 0) return;
@@ -135,7 +134,7 @@ export class BusLink implements ConnectionHandler {
     releaseAll(queuedHolds);
   }
 
-  /** Closes at once, without a call of `onClosed`. */
+  /** Closes the link immediately, without calling `onClosed`. */
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -152,7 +151,7 @@ export class BusLink implements ConnectionHandler {
     if (this.isAdmitted) this.begin();
   }
 
-  /** Proves the present secrets, and closes the link if the peer has proved none of them. */
+  /** Authenticates again with the current secrets, and closes the link if the peer knows none of them. */
   onSecretsChanged(): void {
     const { proof } = this;
     if (proof === null || this.isClosed) return;
@@ -167,7 +166,7 @@ export class BusLink implements ConnectionHandler {
       else this.receive(bytes, this.proof);
       return !this.isClosed;
     });
-    // Only a known node has a reason to send more: a published message.
+    // Only a known node may exceed this size, with a published message.
     const isTooLong = (this.node === null || !this.isAdmitted) && this.reader.heldBytes > MAX_MESSAGE_BYTES;
     if ((!isStream || isTooLong) && !this.isClosed) this.refuse();
   }
@@ -202,7 +201,7 @@ export class BusLink implements ConnectionHandler {
     this.isAdmitted = verdict === 'admitted';
     if (verdict === 'refused') return this.refuse();
     if (wasAdmitted === this.isAdmitted) return;
-    // The proof has become mandatory, so the peer has to begin again.
+    // Authentication has become mandatory, so the peer has to reconnect.
     if (wasAdmitted) return this.lose();
     if (this.isEstablished && !this.isConnected) this.begin();
     for (const bytes of this.earlyMessages.splice(0)) if (!this.isClosed) this.handler.onMessage(this, bytes);
@@ -229,7 +228,7 @@ export class BusLink implements ConnectionHandler {
   }
 }
 
-/** An IPv4 address of a socket that serves both families, without its IPv6 prefix. */
+/** Strips the IPv6 prefix that a dual-stack socket puts before an IPv4 address. */
 function plainAddress(address: string): string {
   return address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
 }

@@ -6,7 +6,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { TlsServerSettings } from '../../base/platform/tls.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 
-/** Errors for a missing address family or address. An entry of `bind` with a `-` in front is skipped then. */
+/** Errors for an unavailable address or address family. They are ignored for a `bind` entry that begins with `-`. */
 const LACKING: ReadonlySet<string> = new Set(['EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EADDRNOTAVAIL']);
 
 export class BusListeners {
@@ -16,7 +16,7 @@ export class BusListeners {
     private readonly network: Network,
     private readonly config: ServerConfig,
     private readonly log: Logger,
-    /** The settings for the next connection; null: it is plain. */
+    /** The TLS settings for the next connection; null for plain TCP. */
     private readonly tlsSettings: () => TlsServerSettings | null,
   ) {}
 

@@ -47,14 +47,14 @@ export interface MessageHeader {
   readonly secondaryPort: number;
   readonly busPort: number;
   readonly currentEpoch: Epoch;
-  /** A replica sends its master's. */
+  /** The sender's config epoch. A replica sends its master's. */
   readonly configEpoch: Epoch;
   /** The sender's offset in the replication stream. */
   readonly offset: number;
   readonly sender: NodeId;
-  /** 2048 bytes. A replica sends its master's. */
+  /** The sender's slots as a bitmap of 2048 bytes. A replica sends its master's. */
   readonly slots: Uint8Array;
-  /** Null for a master, and for a replica that does not know its master. */
+  /** The sender's master; null for a master, and for a replica that does not know its master. */
   readonly masterId: NodeId | null;
   /** `cluster-announce-ip`; empty: the remote address of the connection. */
   readonly host: string;
@@ -69,7 +69,7 @@ export interface MessageHeader {
   readonly isInPreferredZone: boolean;
   /** The sender's `durable-handicap`. */
   readonly handicap: number;
-  /** The sender refuses writes, because its disk does not take them, or its durable shard does not confirm them. */
+  /** The sender refuses writes, because its disk fails or its durable shard does not acknowledge them. */
   readonly cannotWrite: boolean;
   readonly shardElections: ShardElections;
   /** The sender understands ping extensions. */
@@ -102,13 +102,13 @@ export interface ClientAddress {
   tlsPort?: number;
 }
 
-/** The part after the gossip. A name that is left out is an empty name, not an unchanged one. */
+/** The ping extensions after the gossip. An omitted name means an empty name, not an unchanged one. */
 export interface Extensions {
   readonly hostname: string;
   readonly humanName: string;
   readonly shardId: string | null;
   readonly forgotten: readonly ForgottenNode[];
-  /** Only Valkey sends this. */
+  /** The sender's addresses for clients, which only Valkey sends. */
   readonly forClients?: ClientAddress;
 }
 
@@ -127,7 +127,7 @@ export type MessageBody =
       readonly type: 'update';
       readonly configEpoch: Epoch;
       readonly owner: NodeId;
-      /** 2048 bytes. */
+      /** A bitmap of 2048 bytes. */
       readonly slots: Uint8Array;
     };
 

@@ -3,12 +3,12 @@ import { isLoopbackHost } from '../../base/platform/numeric-address.js';
 import type { BusLink } from './link.js';
 import type { MessageHeader } from './message.js';
 
-/** IPv6 has only one address for loopback, so Istio adds this one. */
+/** The source address of Istio's sidecar, which adds it because IPv6 has only one loopback address. */
 const SIDECAR_IPV6 = '::6';
 
 /**
- * Empty if the link does not tell it. The sidecar of a service mesh passes connections on from an address of the receiver's own
- * machine, and that address with the receiver's own port leads to no other node.
+ * The sender's host; empty if the link does not reveal it. A service mesh's sidecar forwards connections from an address of the receiver's
+ * machine, and that address with the receiver's own port cannot be another node.
  */
 export function senderHost(
   { direction, remoteAddress, localAddress }: Pick<BusLink, 'direction' | 'remoteAddress' | 'localAddress'>,

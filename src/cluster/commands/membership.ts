@@ -150,7 +150,7 @@ function failOver({ reply, server }: Client, args: readonly string[], { actions 
   const kind = failoverKind(args[2]);
   const { myself } = actions.view;
   const acceptsLoss = args.length === 4 && kind !== 'coordinated' && isWord(args[3], 'accept-loss');
-  // A master whose group cannot confirm that it leads may be the one with the most data.
+  // ACCEPT-LOSS is also allowed on a master: one whose group cannot confirm its leadership may still have the most data.
   const confirmsMaster =
     acceptsLoss && kind === 'takeover' && server.config.values['min-replicas-to-acknowledge'] > 0;
   if (args.length > 3 && !acceptsLoss) {
@@ -203,7 +203,10 @@ function reset(client: Client, args: readonly string[], { actions, server }: Sub
   reply.ok();
 }
 
-/** A member sends these commands by itself, and repeats them. An operator's command is evidence enough. */
+/**
+ * The guard applies only under `vedette serve`, whose member sends and retries these commands automatically. An operator's command is
+ * always obeyed.
+ */
 function mayLeaveShard({ administration }: Server, actions: ClusterActions): boolean {
   return administration === null || actions.mayLeaveShard();
 }

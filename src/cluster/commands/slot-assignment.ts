@@ -76,7 +76,7 @@ export const slotAssignmentSubcommands: readonly ClusterSubcommand[] = [
   ),
 ];
 
-/** Slots given one by one; null after an error. */
+/** Parses a list of single slots. Returns null after replying with an error. */
 function slotList(client: Client, args: readonly string[]): Slot[] | null {
   const slots: Slot[] = [];
   for (let i = 2; i < args.length; i++) {
@@ -87,7 +87,7 @@ function slotList(client: Client, args: readonly string[]): Slot[] | null {
   return slots;
 }
 
-/** Slots given as ranges; null after an error. */
+/** Parses a list of slot ranges. Returns null after replying with an error. */
 function rangeList(client: Client, args: readonly string[]): Slot[] | null {
   if (args.length % 2 === 1) {
     client.reply.error(wrongArgumentCount(`cluster|${client.command?.name ?? ''}`));
@@ -96,7 +96,10 @@ function rangeList(client: Client, args: readonly string[]): Slot[] | null {
   return slotsOfRanges(client, args.slice(2));
 }
 
-/** @param bounds the first and the last slot of each range @returns null after an error */
+/**
+ * Expands ranges into slots. Returns null after replying with an error.
+ * @param bounds the first and the last slot of each range
+ */
 export function slotsOfRanges(client: Client, bounds: readonly string[]): Slot[] | null {
   const slots: Slot[] = [];
   for (let i = 0; i < bounds.length; i += 2) {
@@ -130,7 +133,7 @@ function change(
   }
   for (const slot of slots) {
     view.importingFrom.delete(slot);
-    // Keys from a former ownership of the slot, whose deletion is under way, must not mix with new ones.
+    // Finish deleting the keys left from an earlier ownership of the slot, so that they do not mix with new ones.
     if (what === 'add') server.slotDeletion.complete(slot);
   }
   if (what === 'add') actions.assignSlots(slots, view.myself);

@@ -61,14 +61,14 @@ function trimSlots(client: Client, args: readonly string[], context: SubcommandC
     if (seen.has(slot)) return reply.error(`ERR Slot ${slot} specified multiple times`);
     seen.add(slot);
   }
-  // A log can be older than the present owners of the slots.
+  // Skip the check for trusted clients, because a command replayed from the AOF can predate the current owners of the slots.
   const served = client.isTrusted ? undefined : slots.find((slot) => view.ownerOf(slot) === view.myself);
   if (served === undefined) empty(client, context, slots);
   else reply.error(`ERR the slot ${served} is served by this node`);
 }
 
 function empty(client: Client, { server }: SubcommandContext, slots: readonly Slot[]): void {
-  // The source of an import would delete its keys after the move, although some of them are missing here.
+  // Refuse slots that are being imported, because their source would delete its keys after the move although some are missing here.
   const arriving = client.isTrusted
     ? undefined
     : slots.find((slot) => server.keyspace.hiddenSlots?.has(slot));

@@ -1,4 +1,7 @@
-/** MIGRATESLOTS, GETSLOTMIGRATIONS and CANCELSLOTMIGRATIONS, and the command with which two masters move slots. */
+/**
+ * MIGRATESLOTS, GETSLOTMIGRATIONS and CANCELSLOTMIGRATIONS, and IMPORTSLOTS, the internal command of an atomic slot migration between two
+ * masters.
+ */
 import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { parseEpoch } from '../../failover/epoch.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
@@ -141,7 +144,7 @@ function addRange(
   return true;
 }
 
-/** The fields of Valkey 9. There is no fork, so the memory that its copies take is 0. */
+/** Writes the same fields as Valkey 9. `cow_size` is always 0, because there is no fork. */
 function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
   const texts = (pairs: readonly (readonly [string, string])[]): void => {
     for (const [name, value] of pairs) {
@@ -178,13 +181,15 @@ function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
 }
 
 /**
- * - `LIMIT`: replies with the longest argument that an import may have, whatever the limits for clients are.
+ * The steps of CLUSTER IMPORTSLOTS:
+ *
+ * - `LIMIT`: replies with the maximum argument length of an import, regardless of the limits for clients.
  * - `BEGIN name source-id range ...`: commands for keys of these slots follow. They get no replies.
  * - `CONFIRM number`: replies with the number when everything before it is executed.
- * - `PREPARE`: the source has paused writes. Replies with the greatest known epoch.
- * - `TAKE epoch`: the slots are granted. Replies OK when this node has taken them.
+ * - `PREPARE`: the source has paused writes. Replies with the highest known epoch.
+ * - `TAKE epoch`: the slots are granted. Replies OK when this node owns them.
  * - `OUTCOME name range ...`: replies with the epoch of this node's claim if it has the slots, otherwise with nil.
- * - `HELD range ...`: replies with this node's epoch and those of the slots that it holds (shard-elections/slot-disputes.ts).
+ * - `HELD range ...`: replies with this node's epoch and the given slots that it holds (shard-elections/slot-disputes.ts).
  */
 function importSlots(client: Client, args: readonly string[], context: SubcommandContext): void {
   const { actions } = context;
@@ -212,7 +217,7 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     if (!actions.view.myself.isMaster) reply.error('ERR This node is not a master');
     else if (imports.outcomeOf(args[3], slots))
       whenCommitted(client, context, () => reply.bulk(String(actions.view.myself.configEpoch)));
-    // No successor of this master may take the slots after this answer.
+    // Wait for the commit, so that no successor of this master can claim the slots after a negative reply.
     else whenConfirmed(client, context, () => reply.nullBulk());
     return;
   }
@@ -221,7 +226,7 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     reply.error(refusal);
     return;
   }
-  // The reply to this command is the last one of the usual kind.
+  // This is the last regular reply: the connection is muted from here on.
   reply.ok();
   imports.begin(client, args[3], args[4], slots);
 }
@@ -231,7 +236,7 @@ function replyHeld(client: Client, args: readonly string[], context: SubcommandC
   const slots = parseRanges(args.slice(3).join(' '));
   if (slots === null) return client.reply.error(SYNTAX_ERROR);
   if (!view.myself.isMaster) return client.reply.error('ERR This node is not a master');
-  // The confirmation covers only the slots that are held before it.
+  // The commit confirms only the slots that were held before it.
   const held = disputes.heldAmong(slots);
   whenConfirmed(client, context, () =>
     client.reply.bulk(`${view.myself.configEpoch} ${formatRanges(disputes.heldAmong(held))}`),

@@ -1,6 +1,6 @@
 /**
- * CLUSTER SETSLOT: the steps of a slot's migration from one node to another. CLUSTER SYNCSLOTS: the steps of a move of whole
- * slots between masters of Redis or of Valkey, as their replicas get them.
+ * CLUSTER SETSLOT: the steps of a key-by-key slot migration. CLUSTER SYNCSLOTS: the steps of an atomic migration between Redis or Valkey
+ * masters, as their replicas receive them.
  */
 import { timeoutMsArgument } from '../../engine/commands/arguments.js';
 import { isWord } from '../../base/resp/ascii.js';
@@ -59,7 +59,7 @@ function takeRecords(client: Client, { actions }: SubcommandContext, records: re
   client.reply.ok();
 }
 
-/** Valkey waits so long for its replicas. The arguments without the option; null after an error. */
+/** Strips Valkey's TIMEOUT option, which limits its wait for replicas. Returns null after replying with an error. */
 function withoutTimeout(client: Client, args: readonly string[]): readonly string[] | null {
   const at = args.length - 2;
   if (at < 4 || !isWord(args[at], 'timeout')) return args;
@@ -99,20 +99,23 @@ function setSlot(client: Client, given: readonly string[], context: SubcommandCo
   }
 }
 
-/** Returns false after an error. */
+/** Whether the slot's state may change now. Replies with an error if not. */
 function mayChange({ reply }: Client, { actions }: SubcommandContext, slot: Slot, action: string): boolean {
   const { view } = actions;
   // A cluster manager tells all masters about the new owner of a slot.
   const isNews =
     isWord(action, 'node') && view.ownerOf(slot) !== view.myself && !view.importingFrom.has(slot);
-  // The replica that takes over would not learn of the change.
+  // The replica that is taking over would not learn of the change.
   if (view.isPausedForFailover && !isNews) reply.error(FAILING_OVER);
   else if (view.slotsInDoubt?.has(slot) === true) reply.error(SLOTS_ARE_GRANTED);
   else return true;
   return false;
 }
 
-/** The keys that have arrived may be incomplete or outdated, so only their own move may show them. Returns false after an error. */
+/**
+ * Refuses a slot that is being imported atomically, because its keys may be incomplete or outdated until that migration ends. Returns false
+ * after replying with an error.
+ */
 function mayAcquire({ reply }: Client, { actions }: SubcommandContext, slot: Slot): boolean {
   const isReceiving = actions.slotMigrations.imports.isReceiving(slot);
   if (isReceiving) reply.error(RECEIVING);
@@ -164,14 +167,17 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
   else client.reply.ok();
 }
 
-/** The source gives the slot up when it hears the claim. So every possible successor of this master must know of it before. */
+/**
+ * Makes this master the owner of an imported slot. The source releases the slot as soon as it sees the claim, so every possible successor
+ * of this master must learn of it first.
+ */
 function take(client: Client, context: SubcommandContext, slot: Slot): void {
   const { actions } = context;
   const { reply } = client;
   if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);
   actions.announceTaking(slot);
   whenConfirmed(client, context, () => {
-    // The new epoch must take no slots back, neither from the target of a grant nor from a successor.
+    // The new epoch must not take slots back from the target of a grant or from a successor.
     if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);
     if (!mayChange(client, context, slot, 'node')) return;
     actions.setSlotOwner(slot, actions.view.myself);

@@ -65,7 +65,7 @@ function writeOrdered(client: Client, args: readonly string[], context: Subcomma
   writeCounts(client, counts.slice(0, order.limit));
 }
 
-/** Returns the error if the words are invalid. */
+/** Parses the options of ORDERBY. Returns the error text if they are invalid. */
 function readOrder(words: readonly string[]): Order | string {
   let limit: number | null = null;
   let isAscending: boolean | null = null;

@@ -26,9 +26,8 @@ export interface ClusterSubcommand {
 /** Queries about the dataset, which are refused while it is loading. */
 export const QUERY_FLAGS: readonly CommandFlag[] = ['stale'];
 /**
- * Queries about the cluster. Redis refuses most of these while it loads a dataset, but it loads a small one without
- * serving clients in between. Vedette serves clients even while a replica loads an empty dataset, so that a refusal
- * would show.
+ * Flags for queries about the cluster. Redis refuses most of these while loading, but it serves no clients while it loads a small dataset.
+ * Vedette serves clients even while a replica loads an empty dataset, so they would notice a refusal.
  */
 export const QUERY_WHILE_LOADING_FLAGS: readonly CommandFlag[] = ['loading', 'stale'];
 export const ADMIN_WHILE_LOADING_FLAGS: readonly CommandFlag[] = ['admin', 'loading', 'stale'];
@@ -55,8 +54,8 @@ export function subcommand(declaration: Declaration, run: ClusterSubcommand['run
 }
 
 /**
- * Runs a subcommand or a part of one. If that changes something, the reply is held until the change is on disk, because OK
- * promises that.
+ * Runs a subcommand or one step of it. If that changes the configuration, the reply is held until the change is on disk, because OK
+ * guarantees that.
  */
 export function replyingWhenSaved(client: Client, { actions }: SubcommandContext, run: () => void): void {
   const countBefore = actions.changesToSave;
@@ -66,8 +65,8 @@ export function replyingWhenSaved(client: Client, { actions }: SubcommandContext
 }
 
 /**
- * Goes on with a subcommand when this master's durable group has the records that were written so far. The client is blocked
- * until then. A transaction cannot wait, and a plain shard does not.
+ * Blocks the client until this master's durable group has committed the records written so far, then continues the subcommand. It does not
+ * wait inside a transaction or in a non-durable shard.
  */
 export function whenConfirmed(client: Client, context: SubcommandContext, reply: () => void): void {
   const { server, actions } = context;
@@ -81,7 +80,7 @@ export function whenConfirmed(client: Client, context: SubcommandContext, reply:
   blocking.block(client, timeoutMs, () => client.reply.error(NOT_CONFIRMED), cancel);
 }
 
-/** As {@link whenConfirmed}, for a reply about the ownership of slots. That is in the records only with shard elections. */
+/** Like {@link whenConfirmed}, for a reply about slot ownership, which is replicated only with shard elections. */
 export function whenCommitted(client: Client, context: SubcommandContext, reply: () => void): void {
   if (context.actions.view.electsInShard) whenConfirmed(client, context, reply);
   else reply();

@@ -1,5 +1,5 @@
 /**
- * CLUSTER SLOTS and CLUSTER SHARDS: what client libraries draw their map of the cluster from.
+ * CLUSTER SLOTS and CLUSTER SHARDS, from which client libraries build their slot map.
  *
  * Reference: the CLUSTER commands of Redis 7.2.
  */

@@ -39,7 +39,7 @@ const ANNOUNCED_AGAIN = [
   'client-tls-port',
 ];
 
-/** The file is damaged; `line` is the first line that cannot be parsed. */
+/** nodes.conf is corrupt; `line` is the first line that cannot be parsed. */
 export class CorruptNodesFile extends Error {
   constructor(readonly line: string) {
     super(`Unrecoverable error: corrupted cluster config file "${line}".`);
@@ -146,7 +146,7 @@ class NodeRecord {
     const node = new KnownNode({ id: this.id, shardId: '', host, port, busPort }, nowMs);
     node.hostname = hostname;
     for (const field of extra) this.readExtra(node, field);
-    // The port of the line is the plain one if the other one is named as the TLS port.
+    // The line's main port is the plain one if a `tls-port` field follows, and the TLS one if a `tcp-port` field does.
     const isTlsPort = extra.some((field) => field.startsWith('tcp-port='));
     const isPlainPort = extra.some((field) => field.startsWith('tls-port='));
     if (isBusTls ? isPlainPort : isTlsPort) {
@@ -156,7 +156,7 @@ class NodeRecord {
     this.readFlags(node, nowMs);
     const epoch = this.epochOf(epochText);
     node.configEpoch = node.isMaster ? epoch : NO_EPOCH;
-    // The old times have no meaning now. Only the fact that a PING was pending, or a PONG had come, counts.
+    // The saved times are meaningless after a restart. Keep only whether a PING was pending or a PONG had arrived.
     node.pingSentMs = this.numberOf(pingSent) === 0 ? 0 : nowMs;
     node.pongReceivedMs = this.numberOf(pongReceived) === 0 ? 0 : nowMs;
     return node;

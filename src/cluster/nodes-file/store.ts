@@ -1,12 +1,12 @@
 /**
  * Writes nodes.conf without blocking the event loop.
  *
- * A binding change (a vote, an epoch, a role) must be on disk before any message leaves this node: messages wait in
- * {@link NodesStore.whenBindingSaved}. Some other changes delay the reply to the command that made them. Such changes
- * are written at the end of the turn of the event loop, or together when the present write has ended.
+ * A vote, an epoch or a role must be on disk before any message leaves this node, so messages wait in {@link NodesStore.whenSafeToSend}.
+ * Some other changes delay only the reply to the command that made them. Both kinds are written at the end of the event loop's turn, or
+ * together after the write in progress.
  *
- * A write with its fsync takes longer than the rest of a slot's migration, and a resharding migrates thousands of
- * slots. So changes that nothing waits for are written a little later, many at once, or with the next urgent one.
+ * A write with its fsync takes longer than the rest of a slot's migration, and a resharding migrates thousands of slots. So changes that
+ * nothing waits for are batched and written a little later, or with the next urgent change.
  */
 import { modeForReplacing } from '../../base/platform/file-modes.js';
 import type { Logger } from '../../base/log/logger.js';
@@ -14,8 +14,8 @@ import type { Disk, Timer, Timers } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 
 /**
- * How long a change may wait that nothing waits for. `soon`: only an operator could tell it again. `later`: other nodes
- * tell it again after a crash.
+ * How long a non-urgent change may stay unsaved. `soon`: after a crash only an operator could restore it. `later`: other nodes would
+ * announce it again.
  */
 const DELAYS_MS = { soon: 10, later: 100 } as const;
 
@@ -26,7 +26,7 @@ export interface NodesStoreParts {
   readonly disk: Disk;
   readonly timers: Timers;
   readonly log: Logger;
-  /** The file cannot be written, so this node can no longer vote or change its role safely. */
+  /** Called when the file cannot be written, so that this node can no longer vote or change its role safely. */
   readonly onFailure: () => void;
 }
 
@@ -37,13 +37,13 @@ interface Waiting {
 }
 
 export class NodesStore {
-  /** The least time that a change since the last write may wait; Infinity: there is none. */
+  /** The shortest allowed delay among the unsaved changes; Infinity if there are none. */
   private delayMs = Infinity;
   private isScheduled = false;
   private isWriting = false;
   private isClosed = false;
   private timer: { readonly delayMs: number; readonly timer: Timer } | null = null;
-  /** Numbers of changes that a message or a reply waits for: the last, the last binding, and the last durable one. */
+  /** Sequence numbers of urgent changes: the latest, the latest that blocks messages, and the latest on disk. */
   private lastTicket = 0;
   private bindingTicket = 0;
   private durableTicket = 0;
@@ -68,22 +68,22 @@ export class NodesStore {
     this.saveWithin(0);
   }
 
-  /** How many changes have been made that a reply must wait for, binding ones included. */
+  /** Counts the changes that a reply must wait for, including those that block messages. */
   get changesToSave(): number {
     return this.lastTicket;
   }
 
-  /** All binding changes are durable. */
+  /** Whether all changes that block messages are on disk. */
   get isBindingSaved(): boolean {
     return this.durableTicket >= this.bindingTicket;
   }
 
-  /** Calls back when all binding changes so far are durable; at once if they are. Keeps the order of the calls. */
+  /** Calls back when all changes so far that block messages are on disk, or immediately if they are. Callbacks run in order. */
   whenBindingSaved(run: () => void): void {
     this.whenDurable(this.bindingTicket, run);
   }
 
-  /** The same for all {@link changesToSave} so far. */
+  /** Calls back when all {@link changesToSave} so far are on disk. */
   whenAllSaved(run: () => void): void {
     this.whenDurable(this.lastTicket, run);
   }
@@ -94,10 +94,10 @@ export class NodesStore {
   }
 
   /**
-   * Writes synchronously. Returns the system's error text, or null.
+   * Writes nodes.conf synchronously. Returns the system's error text, or null.
    *
-   * A write in progress would replace the new file by an older one. In that case the state is saved as a binding
-   * change, and the reply waits for it.
+   * A write in progress would overwrite the new file with an older one. In that case the save is queued instead, and messages and the reply
+   * wait for it.
    */
   saveNow(): string | null {
     if (this.isWriting) {
@@ -113,7 +113,7 @@ export class NodesStore {
     }
   }
 
-  /** Writes what still waits. */
+  /** Writes any unsaved changes, and drops the waiting callbacks. */
   close(): void {
     if (this.delayMs !== Infinity && !this.isWriting && !this.isClosed) {
       const problem = this.saveNow();

@@ -1,9 +1,8 @@
 /**
- * Keeps the slots that move key by key open over failovers of both ends.
+ * Keeps open slots (MIGRATING or IMPORTING) open across failovers at either end of a key-by-key move.
  *
- * A master records each change of its open slots (recorded-slots.ts) before the keys that follow from it. A replica only
- * remembers the records, and opens the slots when it replaces its master. When the master at the other end is replaced, the
- * slot is opened towards the successor.
+ * A master records each change of its open slots (recorded-slots.ts) before the writes that depend on it. A replica only stores the
+ * records, and opens the slots when it is promoted. When the master at the other end is replaced, the slot is pointed at its successor.
  */
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
@@ -54,7 +53,7 @@ export class OpenSlots {
     return this.recorded.groups.some(({ kind }) => kind !== 'migrating');
   }
 
-  /** The nodes that may still claim slots which this one has taken from their shards. */
+  /** The nodes that may still claim slots which this node has imported from their shards. */
   get formerSources(): EndedImports['claimants'] {
     return this.parts.endedImports.claimants;
   }
@@ -67,7 +66,7 @@ export class OpenSlots {
     return null;
   }
 
-  /** This node has started. A master goes on with the open slots of its nodes.conf, which may be newer than its dataset. */
+  /** Called at startup. A master resumes the open slots in its nodes.conf, which may be newer than its dataset. */
   start(): void {
     const { context, endedImports } = this.parts;
     const { view } = context;
@@ -81,7 +80,7 @@ export class OpenSlots {
     this.adoptRecords();
   }
 
-  /** This replica replaces its master. */
+  /** Opens the recorded slots when this replica is promoted. */
   takeOver(): void {
     this.takeImported();
     for (const group of this.recorded.groups) {
@@ -124,7 +123,7 @@ export class OpenSlots {
     const { context, records } = this.parts;
     const { view } = context;
     const { changedMoves } = view;
-    // A successor that sees a slot closed must also see who has it.
+    // Record ownership first, because a successor that sees a slot closed must also see who owns it.
     this.parts.committedSlots.record();
     if (!view.myself.isMaster) this.targetCopies.forget();
     if (records.isStreamFrozen || (changedMoves.size === 0 && !this.targetCopies.hasChanges)) return;
@@ -137,7 +136,10 @@ export class OpenSlots {
     changedMoves.clear();
   }
 
-  /** With shard elections the record alone ends an import, because the reply to CLUSTER SETSLOT has waited only for that. */
+  /**
+   * Acquires the slots recorded as imported. With shard elections that record alone ends an import, because it is all that the reply to
+   * CLUSTER SETSLOT waited for.
+   */
   private takeImported(): void {
     const { view } = this.parts.context;
     if (!view.electsInShard) return;
@@ -149,8 +151,9 @@ export class OpenSlots {
   }
 
   /**
-   * The log can also be newer than nodes.conf, because clients are sent to the target before that file is written. A source that
-   * forgot the move would deny the keys that they have written there. A snapshot may be far too old to be trusted so.
+   * Reopens slots that are open in the AOF but not in nodes.conf. The AOF can be newer, because clients are redirected to the target before
+   * nodes.conf is written, and a source that forgot the move would report their keys there as missing. A snapshot may be too old to be
+   * trusted for this.
    */
   private reopenLogged(): void {
     const { view, store } = this.parts.context;
@@ -180,7 +183,8 @@ export class OpenSlots {
     } else if (kind === 'importing') {
       if (owner !== myself) for (const slot of slots) view.importingFrom.set(slot, peer);
     } else if (owner === myself || owner === null || owner.shardId === peer.shardId) {
-      // The source's shard has outbid the former master for some slots. For the others its claim has not reached this node.
+      // The source's shard has outbid the former master for some slots. For the rest, the former master's claim has not reached this node
+      // yet.
       const outbid = slots.intersection(view.givenAway);
       for (const slot of outbid) view.importingFrom.set(slot, peer);
       view.setOwnerOfAll(slots.difference(outbid), myself);
@@ -188,7 +192,10 @@ export class OpenSlots {
     }
   }
 
-  /** This master goes on with a dataset that another process has written. Only the differences need records. */
+  /**
+   * Called when this master inherits a dataset that another process has written. Only the slots whose state differs from the records need
+   * new ones.
+   */
   private adoptRecords(): void {
     const { changedMoves } = this.parts.context.view;
     this.targetCopies.adopt();
@@ -200,7 +207,10 @@ export class OpenSlots {
     }
   }
 
-  /** A snapshot without open slots names no author, so a replica that has loaded one must be told again. */
+  /**
+   * Records this master as the author of the records. That is repeated whenever no slot is open, because a snapshot without open slots
+   * names no author.
+   */
   private claimRecords(): void {
     const { id } = this.parts.context.view.myself;
     if (this.recorded.authorId === id && !this.recorded.isEmpty) return;
@@ -208,8 +218,8 @@ export class OpenSlots {
   }
 
   /**
-   * A successor that runs Redis does not know of the open slots, and would never record their end. A successor that knows of
-   * them has named itself as the author before its first message as a master.
+   * Drops the records if the new master does not maintain them: a Redis successor would never record that the slots have closed. A Vedette
+   * successor names itself as the author before its first message as a master.
    */
   private forgetUnmaintained(): void {
     const { context, lineage } = this.parts;
@@ -222,7 +232,7 @@ export class OpenSlots {
       recorded.clear();
   }
 
-  /** The bus brings the same news. But this replica may have to replace its master before that. */
+  /** Applies the master's record that it has given slots away. The bus reports the same, but this replica may be promoted before that. */
   private onGiven(slots: SlotSet, ownerId: string, epoch: Epoch): void {
     const { view, store } = this.parts.context;
     const { master } = view.myself;
@@ -234,7 +244,7 @@ export class OpenSlots {
     store.save('later');
   }
 
-  /** The present states of those of the slots that are open. */
+  /** Groups the given slots that are open by their current state and peer. */
   private groupsOf(slots: SlotSet): OpenSlotGroup[] {
     const { context, endedImports } = this.parts;
     const { migratingTo, importingFrom } = context.view;

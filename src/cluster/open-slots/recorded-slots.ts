@@ -26,9 +26,9 @@ export interface OpenSlotGroup {
 export class RecordedSlots implements RecordedState {
   /** No slot is in two groups, and no group is empty. */
   groups: readonly OpenSlotGroup[] = [];
-  /** The pinned keys of migrating or unsettled slots. */
+  /** The keys that stay pinned to this node in migrating or unsettled slots (target-copies.ts). */
   readonly pinned = new Map<Slot, BytesSet>();
-  /** The ids of the targets of each unsettled slot. */
+  /** For each unsettled slot, the ids of the targets that may hold stale copies of its keys. */
   readonly unsettled = new Map<Slot, readonly string[]>();
   authorId = '';
 
@@ -92,7 +92,7 @@ export class RecordedSlots implements RecordedState {
     this.authorId = '';
   }
 
-  /** A new author repeats these records if it maintains them. An outdated pin would delete a key that has moved. */
+  /** A new author that maintains these records writes them again. An outdated pin would delete a key that has moved. */
   private forgetUnsettled(): void {
     for (const slot of this.unsettled.keys())
       if (!this.groups.some(({ slots }) => slots.has(slot))) this.pinned.delete(slot);

@@ -1,6 +1,7 @@
 /**
- * The target's side of the removal of copies (target-copies.ts). The owner of a slot may remove them even if the slot is closed here.
- * A removal that was delayed must not hit a key that has really moved since, so a key ends the right of all present connections.
+ * The target's side of the removal of stale key copies (target-copies.ts). The owner of a slot may remove them even if the slot is closed
+ * here. A delayed removal must not delete a key that has really moved since, so each arriving key revokes that permission for all existing
+ * connections.
  */
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -12,12 +13,12 @@ import { senderOf } from './replaced-sender.js';
 const OUTDATED_REMOVAL = 'ERR The slot or its keys have moved meanwhile';
 
 export class RemovalGuard {
-  /** The id of the newest connection at the time when the last key of each slot arrived. */
+  /** For each slot, the newest connection id at the time when its last key arrived. Removals from connections up to that id are refused. */
   private readonly outdatedIds = new Map<Slot, number>();
 
   constructor(private readonly view: ClusterView) {}
 
-  /** @param request a RESTORE-ASKING. With a value from MIGRATE it has no ABSTTL, and so fewer arguments. */
+  /** Whether a RESTORE-ASKING removes a stale copy. One that carries a value from MIGRATE has no ABSTTL, and so has fewer arguments. */
   isRemoval({ name }: Client, request: Request): boolean {
     return (
       request.count === 6 && request.text(2) === COPY_REMOVAL_TIME && senderOf(this.view, name) !== undefined

@@ -1,6 +1,6 @@
 /**
- * A master that has been replaced may still send keys, or its keys may have been delayed in the network. They are older than
- * those of its successor, so the target refuses them. It knows the sender by the name of the connection.
+ * Recognizes keys that MIGRATE has sent from a master that has since been replaced. They are older than those of its successor, so the
+ * target refuses them. The connection's name identifies the sender.
  */
 import { toNodeId } from '../../failover/identity.js';
 import { shardMasterOf } from '../rules/shard-master.js';

@@ -1,12 +1,12 @@
 /**
- * Keys that are on both ends of a move key by key. That happens when the target has stored a key and the source has not deleted
- * it: MIGRATE got no reply, the key has changed on its way, or the source was replaced or restarted in between.
- * The slot is *unsettled* until this node has removed the copies (engine/key-transfer/migration.ts), or has lost the slot.
+ * Tracks keys that exist at both ends of a key-by-key move. That happens when the target has stored a key and the source has not deleted
+ * it: MIGRATE got no reply, the key changed in flight, or the source was replaced or restarted in between. The slot is *unsettled* until
+ * this node has removed the target's copies (engine/key-transfer/migration.ts), or has lost the slot.
  *
- * Clients use the source's key, so MIGRATE replaces the copy. If a client deleted the key, ASK would lead to the old copy. So a
- * key that changes in an unsettled slot is *pinned*: it counts as a key of this node, whether or not it exists, until MIGRATE has
- * sent its value or its deletion. When an unsettled slot is closed, all its keys are pinned, and no later ones: under those names the
- * target can only have keys that have really moved.
+ * Clients use the source's key, so MIGRATE overwrites the copy. But if a client deleted the key, ASK would lead to the stale copy. So a key
+ * that changes in an unsettled slot is *pinned*: this node serves it, whether or not it exists, until MIGRATE has sent its value or its
+ * deletion. When an unsettled slot is closed, all its current keys are pinned. Later keys are not, because the target can have them only
+ * after a real move.
  */
 import { toNodeId } from '../../failover/identity.js';
 import { keySlot } from '../../base/resp/key-slot.js';
@@ -31,7 +31,10 @@ interface TargetCopiesParts {
   readonly slotIndex: SlotIndex;
 }
 
-/** Each new copy replaces this object, so that a removal which began earlier does not settle the slot. */
+/**
+ * A slot whose keys may have stale copies at a target. Each new copy replaces this object, so that a removal that started earlier does not
+ * settle the slot.
+ */
 interface UnsettledSlot {
   targetIds: readonly string[];
   /** Only the pinned keys can have copies. */
@@ -41,14 +44,16 @@ interface UnsettledSlot {
 }
 
 export class SlotTargetCopies implements TargetCopies {
-  /** Empty on a replica and while the log is loaded, where the deletion of a moved key must not pin it. */
+  /**
+   * The slots with possible stale copies. Empty on a replica and while the AOF loads, where the deletion of a moved key must not pin it.
+   */
   private readonly unsettled = new Map<Slot, UnsettledSlot>();
   private readonly view: ClusterView;
   private readonly database: Database;
-  /** The key that MIGRATE is about to delete, which must not pin it. */
+  /** The key that MIGRATE is about to delete. That deletion must not pin it. */
   private movedKey: string | null = null;
 
-  /** @param onChange has {@link recordChanges} called as soon as records may be written */
+  /** @param onChange arranges a call of {@link recordChanges} as soon as records may be written */
   constructor(
     private readonly parts: TargetCopiesParts,
     private readonly recorded: RecordedSlots,
@@ -99,7 +104,9 @@ export class SlotTargetCopies implements TargetCopies {
       this.unsettle(keySlot(key) as Slot, [targetId], false);
   }
 
-  /** This master goes on with the dataset of another process, which may have sent any key of a migrating slot. */
+  /**
+   * Marks all migrating slots as unsettled when this master inherits the dataset of another process, which may have sent any of their keys.
+   */
   adopt(): void {
     const { unsettled, groups } = this.recorded;
     for (const [slot, ids] of unsettled)
@@ -107,7 +114,7 @@ export class SlotTargetCopies implements TargetCopies {
     for (const [slot, { id }] of this.view.migratingTo) this.unsettle(slot, [id], false);
   }
 
-  /** This node is a replica. */
+  /** Forgets the unsettled slots, because this node is a replica. */
   forget(): void {
     if (this.arePossible) this.unsettled.clear();
   }
@@ -119,7 +126,10 @@ export class SlotTargetCopies implements TargetCopies {
     return false;
   }
 
-  /** Must precede the record that closes a slot, which drops the pins of a settled one. */
+  /**
+   * Writes the records for unsettled slots and pinned keys. Must precede the record that closes a slot, which drops the pins of a settled
+   * slot.
+   */
   recordChanges(): void {
     for (const [slot, state] of this.unsettled) {
       if (this.isOver(slot, state)) {
@@ -160,7 +170,7 @@ export class SlotTargetCopies implements TargetCopies {
     if (this.mayExist(key) && !this.isPinned(key)) this.write(pinRecord('pinned', key));
   }
 
-  /** The record precedes the DEL. A successor that had only the DEL would delete the key at the target, too. */
+  /** The unpin record precedes the DEL, because a successor that had only the DEL would delete the key at the target too. */
   noteMoved(key: string): void {
     if (this.isPinned(key)) this.write(pinRecord('unpinned', key));
     this.movedKey = this.database.get(key) === undefined ? null : key;
@@ -174,9 +184,9 @@ export class SlotTargetCopies implements TargetCopies {
       keys: this.pinnedIn(slot).concat(state.areAllPinned ? [] : this.unpinnedIn(slot)),
       onRemoved: () => this.dropTarget(state, id),
       onFailed: (errorText, wasReached) => {
-        // Writers have waited for an attempt that reached the target, so such attempts must be rare.
+        // An attempt that reaches the target blocks writers, so it is retried only rarely.
         state.removalDueMs = server.steadyNowMs + (wasReached ? SLOW_RETRY_MS : RETRY_MS);
-        // The other slots come first next time.
+        // Move the slot to the end, so that the others are tried first.
         if (this.unsettled.get(slot) === state && this.unsettled.delete(slot))
           this.unsettled.set(slot, state);
         if (!wasReached || state.hasWarned) return;
@@ -199,7 +209,7 @@ export class SlotTargetCopies implements TargetCopies {
     this.unsettled.set(slot, { targetIds, areAllPinned, removalDueMs, hasWarned: false });
   }
 
-  /** A slot without an owner is not lost: a repair deletes it and adds it again. */
+  /** Whether a slot no longer needs tracking. A slot without an owner still does, because a repair deletes it and adds it again. */
   private isOver(slot: Slot, { targetIds }: UnsettledSlot): boolean {
     const owner = this.view.ownerOf(slot);
     return targetIds.length === 0 || (owner !== null && owner !== this.view.myself);

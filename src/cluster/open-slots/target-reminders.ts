@@ -1,6 +1,6 @@
 /**
- * Opens migrating slots at their target again after a failover of either end. A successor's dataset can be older than that of
- * the other end. A target that does not import answers each ASK with MOVED, so clients could write no new key.
+ * Sets migrating slots to IMPORTING at their target again after a failover at either end, because a successor's dataset can be older than
+ * the other end's. A target that is not importing replies to each ASK redirection with MOVED, so clients could not write new keys.
  */
 import type { Server } from '../../engine/server/server.js';
 import type { NodeContext } from '../node-context.js';
@@ -8,9 +8,9 @@ import { ImportLink } from '../slot-migration/import-link.js';
 import type { KnownNode } from '../view/node.js';
 import { SlotSet } from '../view/slots.js';
 
-/** A target refuses while it loads, and until it has heard of the source's failover. */
+/** The retry delay. A target refuses while it is loading, and until it has learned of the source's failover. */
 export const RETRY_MS = 200;
-/** A refusal that lasts longer has another cause, such as the rights of `masteruser`. */
+/** After this many refusals the cause is assumed to be lasting, such as missing permissions of `masteruser`. */
 const QUICK_RETRIES = 25;
 export const SLOW_RETRY_MS = 5000;
 

@@ -1,8 +1,9 @@
 /**
- * Keeps the order of a proxy's pipeline over a redirection. The proxy sends the redirected command again, and the commands after it
- * must not run first. So a redirection closes the connection's fence, and commands with keys are refused until SESSION FENCE opens it.
+ * Preserves the order of a proxy's pipeline across a redirection. The proxy resends the redirected command, and the commands after it must
+ * not run first. So a redirection closes the connection's fence, and commands with keys are refused until SESSION FENCE reopens it.
  *
- * Each such error ends with the connection's mark. A script does not know the mark, so it cannot make an error that the proxy follows.
+ * Each such error ends with the connection's secret token (`mark`). A script does not know the token, so it cannot forge a redirection that
+ * the proxy follows.
  */
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -23,7 +24,7 @@ export function withFence({ fence }: Client, command: Command | null, text: stri
   return `${text} ${fence.mark}`;
 }
 
-/** A subscriber in RESP2 could not open the fence again. */
+/** Subscriptions bypass the fence, because a RESP2 subscriber could not send SESSION FENCE to reopen it. */
 export function isSubscription(command: Command | null): boolean {
   return command?.name === 'ssubscribe' || command?.name === 'sunsubscribe';
 }

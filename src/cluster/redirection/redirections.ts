@@ -46,7 +46,7 @@ type Verdict =
       readonly text: string;
     };
 
-/** Errors for commands in scripts. The script engine adds the place in the script. */
+/** Errors for commands in scripts. The script engine appends the position in the script. */
 const SEVERAL_SLOTS_IN_SCRIPT = 'ERR Script attempted to access keys that do not hash to the same slot';
 const SCRIPT_ERRORS: Readonly<Record<Exclude<Verdict['kind'], 'here'>, string>> = {
   down: 'ERR Script attempted to execute a command while the cluster is down',
@@ -57,7 +57,7 @@ const SCRIPT_ERRORS: Readonly<Record<Exclude<Verdict['kind'], 'here'>, string>> 
   elsewhere: 'ERR Script attempted to access a non local key in a cluster node',
 };
 
-/** The properties of a request, besides its keys, that the rules depend on. */
+/** The error for a key that MIGRATE sends from a database other than 0. */
 const OTHER_DATABASE = 'ERR The key is from another database, but this cluster node has only database 0';
 
 interface RequestNature {
@@ -82,7 +82,8 @@ export class Redirections implements Gate, SlotRules {
     const isStored = (key: string): boolean => {
       const entry = database.get(key);
       if (entry !== undefined && !entry.isExpired) return true;
-      // An expiry here after a write at the target would come too late for subscribers, and would pin the key, which undoes the write.
+      // A key that is due to expire must expire here before clients are redirected. An expiry after a write at the target would come too
+      // late for subscribers, and would pin the key, which undoes the write.
       const mustExpireFirst =
         entry !== undefined &&
         (server.pubsub.kept?.isOn === true ||
@@ -127,7 +128,7 @@ export class Redirections implements Gate, SlotRules {
     return withFence(client, null, TRY_AGAIN);
   }
 
-  /** A blocked client of a proxy follows its keys at once. Other clients wait for the end of the move, as in Redis. */
+  /** Redirects a proxy's blocked clients as soon as their keys have moved. Other clients wait for the end of the move, as in Redis. */
   onKeysMoved(): void {
     const { clients, blocking } = this.server;
     if (blocking.blockedClients === 0) return;
@@ -144,7 +145,7 @@ export class Redirections implements Gate, SlotRules {
 
   refusal(client: Client, command: Command, request: Request): string | null {
     if (client.fence === null) return this.refusalByView(client, command, request);
-    // A listener has its shard channels at every master, so that it misses nothing when a slot moves.
+    // A proxy's subscriber keeps its shard channels at every master, so that it misses nothing when a slot moves.
     if (client.listener !== null && isSubscription(command)) return null;
     const text = refusalByFence(client, command, request) ?? this.refusalByView(client, command, request);
     return text === null ? null : withFence(client, command, text);
@@ -200,8 +201,8 @@ export class Redirections implements Gate, SlotRules {
   }
 
   /**
-   * ASKING is valid for one command, or for one transaction if that command is MULTI. A command that a pause of
-   * writes has delayed comes here twice. Its request is a kept one then.
+   * ASKING is valid for one command, or for one transaction if that command is MULTI. A command that was delayed by a write pause passes
+   * here twice, and its request is marked `isKept` the second time.
    */
   private followAsking(client: Client, command: Command, request: Request): void {
     if (command.name === 'asking' || client.transaction !== null || request.isKept) return;
@@ -217,7 +218,7 @@ export class Redirections implements Gate, SlotRules {
     inquiry.begin();
     const { commands } = transaction;
     for (let i = 0; i < commands.length; i++) if (!this.inquire(commands[i], transaction.requestAt(i))) break;
-    // A watched key that another node serves may have changed there. A proxy answers the redirection with null.
+    // A watched key that another node serves may have changed there. The proxy turns the redirection into a null reply.
     for (let key = client.fence === null ? null : client.watched; key !== null; key = key.earlier)
       inquiry.takeKey(key.key);
     const verdict = this.verdict(client, {
@@ -226,7 +227,7 @@ export class Redirections implements Gate, SlotRules {
       isMigrate: false,
       isAsking: client.isAsking,
     });
-    // A script may turn out to need a key of the other node, and a transaction cannot be taken back.
+    // A script may turn out to need a key of the other node, and a transaction cannot be rolled back.
     const isOpen = inquiry.target !== null || inquiry.isImporting;
     const mustWait = isOpen && client.fence !== null && commands.some(callsScript);
     if (verdict.kind === 'here' && !mustWait) return null;
@@ -245,7 +246,7 @@ export class Redirections implements Gate, SlotRules {
     return view.ownerOf(slot) === view.myself && (view.migratingTo.size === 0 || !view.migratingTo.has(slot));
   }
 
-  /** Adds the keys of a command to the inquiry. Returns false if further keys cannot change the verdict. */
+  /** Adds the keys of a command to the key scan. Returns false if further keys cannot change the verdict. */
   private inquire(command: Command, request: Request): boolean {
     const { inquiry } = this;
     // This node serves MIGRATE for a migrating slot whether or not it has the keys.
@@ -283,7 +284,7 @@ export class Redirections implements Gate, SlotRules {
       return { kind: 'here', slot };
     }
     if (isMine) return { kind: 'here', slot };
-    // Redis redirects to `:0` here, which clients take for an address.
+    // Redis redirects to `:0` here, which clients mistake for an address.
     if (owner.hasNoAddress) return { kind: 'unserved', text: SLOT_NOT_SERVED };
     return { kind: 'elsewhere', text: this.movedText(slot, owner, client) };
   }

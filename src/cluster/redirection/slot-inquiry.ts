@@ -52,7 +52,7 @@ export class SlotInquiry {
     return true;
   };
 
-  /** The same for a shard channel, or for a key that need not be on this node. */
+  /** Adds a shard channel, or a key that need not exist on this node. Returns false if further keys cannot change the verdict. */
   readonly takeChannel = (name: string): boolean => {
     const slot = keySlot(name) as Slot;
     if (this.slot === null) return this.takeFirst(name, slot);

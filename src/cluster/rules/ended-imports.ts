@@ -1,11 +1,11 @@
 /**
- * The end of an import: the target has taken the slot, and the source's shard may still claim it. The target's new epoch is meant
- * to win. But the source may take a greater one just then, for other slots, and a replica that replaces the source always does.
- * In Redis the target then loses the slot and deletes its keys, which the source does not have any more.
+ * Tracks imported slots that the source's shard may still claim. The target's new epoch is meant to win, but the source may raise its own
+ * at the same time for other slots, and a replica that replaces the source always does. In Redis the target then loses the slot and deletes
+ * its keys, which the source no longer has.
  *
- * Here the target goes back to importing, so the source sends clients to it with ASK as before. It ends the import again
- * when the source has given up its claim. It does not simply outbid the source: a master that has been replaced without
- * knowing it would take back all its slots.
+ * Here the target returns to the importing state, so the source redirects clients to it with ASK as before. It completes the import again
+ * when the source has dropped its claim. It does not simply outbid the source, because a master that was replaced without noticing would
+ * take back all its slots.
  */
 import type { Epoch } from '../../failover/epoch.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -23,7 +23,7 @@ export class EndedImports {
     return this.claims;
   }
 
-  /** An import was opened again, or is about to end. */
+  /** Whether a completed import was reopened, or an import is about to complete. */
   get hasReopened(): boolean {
     return this.among(SlotSet.of(this.view.importingFrom.keys())).size > 0;
   }
@@ -39,14 +39,14 @@ export class EndedImports {
     this.view.changedMoves.addAll(slots);
   }
 
-  /** Those of the slots that some node may still claim. */
+  /** The given slots that some node may still claim. */
   among(slots: SlotSet): SlotSet {
     const claimed = new SlotSet();
     for (const each of this.claims.values()) claimed.addAll(each);
     return claimed.intersection(slots);
   }
 
-  /** The slots get another state or owner, so their import has ended. */
+  /** Stops tracking slots that get another state or owner. */
   forget(slots: SlotSet): void {
     if (this.claims.size === 0) return;
     const ended = this.among(slots);
@@ -56,12 +56,12 @@ export class EndedImports {
     this.view.changedMoves.addAll(ended);
   }
 
-  /** This node is not a master any more. */
+  /** Called when this node is no longer a master. */
   clear(): void {
     this.claims.clear();
   }
 
-  /** Opens the imports again whose slots these claims would take back. Returns their number. */
+  /** Reopens the imports whose slots these claims would take back. Returns the number of slots. */
   reopenOutbid(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): number {
     const { view } = this;
     const claims = this.claims.get(claimant);
@@ -74,8 +74,8 @@ export class EndedImports {
   }
 
   /**
-   * Forgets the claims that the sender has given up, and takes the slots whose imports were opened again. Returns the number
-   * of slots for which this node needs a new epoch.
+   * Forgets the claims that the sender has dropped, and reacquires the slots whose imports were reopened. Returns the number of slots for
+   * which this node needs a new epoch.
    * @param bitmap the slots in the sender's own message; those of its master if it is a replica
    */
   takeReleased(sender: KnownNode, bitmap: Uint8Array): number {

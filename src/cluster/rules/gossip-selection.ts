@@ -26,13 +26,14 @@ export function chooseGossip(
   }
   for (const node of nodes) {
     if (node.health === 'suspected' && node.membership === 'member') chosen.add(node);
-    // The replicas of a failed master may still reach it. Reports that come only by chance would expire there.
+    // Always include failed masters, because their replicas may still reach them, and reports that arrive only by chance would expire
+    // there.
     if (tellsFailures && node.health === 'failed' && node.slots.size > 0) chosen.add(node);
   }
   return [...chosen];
 }
 
-/** The receiver could not use an entry about this node. */
+/** Whether a node is omitted from gossip, because the receiver could not use its entry. */
 function isLeftOut(node: KnownNode): boolean {
   return node.membership === 'handshake' || (!node.isLinked && node.slots.size === 0);
 }

@@ -21,8 +21,8 @@ export interface MigrationChoice {
 const STAY: MigrationChoice = { target: null, againMs: null };
 
 /**
- * Whether the shard is known to keep its data without this replica: its master, and as many replicas with data as the barrier asks
- * for, have been heard since they were asked. A dead node is suspected only after the node timeout.
+ * Whether the shard provably keeps its data without this replica: its master, and as many replicas with data as the barrier requires, have
+ * responded since they were pinged. Their health flags are not enough, because a dead node is suspected only after the node timeout.
  */
 export function keepsDataWithoutMe(view: ClusterView, askedAtMs: number, barrier: number): boolean {
   const { myself } = view;
@@ -89,7 +89,10 @@ function hasSmallestId(view: ClusterView, most: number): boolean {
   return true;
 }
 
-/** The replicas of a failed master stay, so other shards must not wait for them to move. */
+/**
+ * Counts a master's replicas that have not failed. A failed master counts as having none, because its replicas stay, and other shards must
+ * not wait for them to move.
+ */
 function usableReplicas(node: KnownNode): number {
   if (!node.isMaster || node.health === 'failed') return 0;
   let count = 0;

@@ -38,7 +38,7 @@ export class ServingState {
     view.isServing = false;
   }
 
-  /** When the other nodes have had the time to tell this master that it was replaced while it was cut off. */
+  /** The time by which the other nodes will have informed this master if it was replaced while it was cut off. */
   rejoinMs(nodeTimeoutMs: number): number {
     if (this.isCutOff) return Infinity;
     return this.cutOffMs + Math.min(Math.max(nodeTimeoutMs, SHORTEST_REJOIN_MS), LONGEST_REJOIN_MS);
@@ -81,7 +81,7 @@ export class ServingState {
 /** Whether so many masters are silent that no replica can get a majority. */
 export function lacksVoters({ nodes, size }: ClusterView): boolean {
   let silent = 0;
-  // A master that answers again keeps the mark of its failure for a while, and votes meanwhile.
+  // A master that responds again keeps its FAIL mark for a while, but already votes.
   for (const { isMaster, slots, health, pingSentMs } of nodes)
     if (isMaster && slots.size > 0 && health !== 'alive' && pingSentMs !== 0) silent++;
   return silent > 0 && size - silent < majorityOf(size);

@@ -1,4 +1,4 @@
-/** Finds the node that has taken a master's place in its shard. */
+/** Finds the current master of a node's shard. */
 import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 

@@ -21,7 +21,7 @@ export interface ClaimOutcome {
 
 const NOTHING: ClaimOutcome = { rebound: 0, lost: [], lostByShard: 0, displaced: [] };
 
-/** A master claims slots under its configuration epoch. */
+/** Applies a master's slot claims, made under its config epoch, to the view. */
 export function applyClaims(
   view: ClusterView,
   claimant: KnownNode,
@@ -94,7 +94,7 @@ export function needsGreaterEpoch(view: ClusterView): boolean {
   return mine === NO_EPOCH || mine !== greatestEpoch(view);
 }
 
-/** Of two masters with the same epoch, the one with the smaller id takes a new one. */
+/** Whether this node must get a new epoch: of two masters with the same epoch, the one with the smaller id does. */
 export function mustYieldEpoch(view: ClusterView, other: KnownNode, otherEpoch: Epoch): boolean {
   const { myself } = view;
   return myself.isMaster && other.isMaster && otherEpoch === myself.configEpoch && myself.id < other.id;

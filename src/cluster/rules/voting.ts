@@ -14,16 +14,15 @@ export const MANUAL_FAILOVER_MS = 5000;
 export interface VoteRequest {
   readonly candidate: KnownNode;
   readonly epoch: Epoch;
-  /** The configuration epoch of the candidate's master, as the candidate tells it. */
+  /** The config epoch of the candidate's master, as reported by the candidate. */
   readonly configEpoch: Epoch;
   /** The slots that the candidate wants to take over. */
   readonly slots: Uint8Array;
   /** A manual failover: the candidate's master need not have failed. */
   readonly isForced: boolean;
   /**
-   * The candidate may ask again without waiting (`cluster-election-delay fast`), and get the same vote or, in a newer
-   * epoch, another one. Redis lets it wait, so that the winner of an election can make itself known. But a replica that
-   * asks again has not won.
+   * With `cluster-election-delay fast` the candidate may repeat its request immediately, and gets the same vote again or, in a newer epoch,
+   * a new one. Redis makes it wait so that the winner of an election can announce itself, but a replica that asks again has not won.
    */
   readonly mayAskAgain: boolean;
 }
@@ -50,7 +49,7 @@ export function decideVote(
   if (!myself.isMaster || myself.slots.size === 0) return { why: 'no-voter' };
   if (epoch < currentEpoch) return { why: 'old-epoch', currentEpoch };
   if (lastVoteEpoch >= currentEpoch) {
-    // The vote may have been lost.
+    // Grant the same vote again, because the first reply may have been lost.
     if (
       request.mayAskAgain &&
       epoch === lastVoteEpoch &&
@@ -79,7 +78,7 @@ export function decideVote(
   return null;
 }
 
-/** The winner of an election gets time to make itself known, before another replica of that master gets a vote. */
+/** How long to wait before voting for another replica of the same master, so that the last winner can announce itself. */
 function waitAfterVoteMs(
   master: KnownNode,
   request: VoteRequest,

@@ -13,7 +13,7 @@ import { ownedRecord, OwnershipRecords, tookRecord, UNOWNED } from './ownership-
 
 export class CommittedSlots {
   private readonly recorded = new OwnershipRecords((electsInShard) => this.setRule(electsInShard));
-  /** Until then the view has the slots of nodes.conf, which must not replace the record. */
+  /** Until the start the view has the slots of nodes.conf, which must not overwrite the ownership record. */
   private hasStarted = false;
 
   constructor(
@@ -24,12 +24,12 @@ export class CommittedSlots {
     context.view.electsInShard &&= context.values['cluster-shard-elections'];
   }
 
-  /** The slots that this node's dataset has; null without a record. */
+  /** The shard's slots according to this node's dataset; null without an ownership record. */
   get slots(): SlotSet | null {
     return this.recorded.owned?.slots ?? null;
   }
 
-  /** This node has loaded its dataset. */
+  /** Called once the dataset is loaded. A master restores its slots from the ownership record. */
   start(): void {
     const { myself, electsInShard } = this.context.view;
     this.records.takeLoaded();
@@ -53,7 +53,7 @@ export class CommittedSlots {
     store.save();
   }
 
-  /** This leader records which rule its shard follows. */
+  /** On the leader: records whether the shard uses shard elections or Redis's rules. */
   declare(electsInShard: boolean): void {
     this.setRule(electsInShard);
     if (electsInShard) this.writeOwned();
@@ -69,7 +69,7 @@ export class CommittedSlots {
       this.writeOwned();
   }
 
-  /** Once this record is committed, each successor takes a greater epoch than this one. */
+  /** Reserves an epoch. Once the record is committed, every successor uses a higher one. */
   reserve(epoch: Epoch): void {
     if (this.isRecording && epoch > (this.recorded.owned?.reservedEpoch ?? NO_EPOCH)) this.writeOwned(epoch);
   }
@@ -82,7 +82,10 @@ export class CommittedSlots {
     return epoch;
   }
 
-  /** This master has taken whole slots. Their source may ask for the outcome after they have moved on. */
+  /**
+   * Records that this master has acquired slots in an atomic migration, because the source may query the outcome after the slots have moved
+   * on.
+   */
   noteTaken(name: string, sourceId: string): void {
     if (!this.isRecording) return;
     this.record();

@@ -22,7 +22,7 @@ export interface ForcedSlotsParts {
 export class ForcedSlots {
   constructor(private readonly parts: ForcedSlotsParts) {}
 
-  /** As `CLUSTER FAILOVER TAKEOVER ACCEPT-LOSS`, with exactly these slots. Returns the reason against it, or null. */
+  /** Like `CLUSTER FAILOVER TAKEOVER ACCEPT-LOSS`, with exactly these slots. Returns why that is impossible, or null. */
   promote(slots: SlotSet): string | null {
     const { context, actions, disputes } = this.parts;
     const { view } = context;
@@ -30,14 +30,14 @@ export class ForcedSlots {
     if (master === null) return 'this replica does not know its master';
     view.setOwnerOfAll(master.slots.difference(slots), null);
     view.setOwnerOfAll(slots, master);
-    // The member has compared the claims of all shards.
+    // No dispute is needed, because the member has already compared the claims of all shards.
     disputes.clear();
     actions.failOver('takeover', true);
     context.store.saveBinding();
     return null;
   }
 
-  /** This master takes slots whose data no shard has. Returns the reason against it, or null. */
+  /** Assigns to this master slots whose data no shard has. Returns why that is impossible, or null. */
   adopt(slots: SlotSet): string | null {
     const { context, ownership, openSlots, messenger, state } = this.parts;
     const { view, store, log } = context;
@@ -45,7 +45,7 @@ export class ForcedSlots {
     log.warning(`Taking slots ${formatRanges(slots)}, whose data are lost (user request).`);
     view.setOwnerOfAll(slots, view.myself);
     openSlots.record();
-    // The other nodes still give these slots to a dead master.
+    // Raise the epoch, because the other nodes still assign these slots to a dead master.
     ownership.raiseEpoch();
     state.update();
     store.saveBinding();

@@ -1,16 +1,19 @@
 /**
  * The slots of a shard as part of its replicated data. Pure. The records:
  *
- * - `owned epoch reserved ranges`: the shard has these slots. No master of it has announced a greater epoch than the reserved one.
- * - `unowned`: the shard follows the rules of Redis, so the bus decides about its slots.
- * - `took shard name`: the last move of whole slots that this shard has taken from that one. A source has one open grant at most.
+ * - `owned epoch reserved ranges`: the shard has these slots. None of its masters has announced an epoch above the reserved one.
+ * - `unowned`: the shard follows Redis's rules, so the bus decides about its slots.
+ * - `took shard name`: the last atomic migration that this shard has received from the named shard. A source has at most one open grant.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { RecordedState } from '../move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';
 
-/** Each removed shard leaves an entry, also in every snapshot. This is more than a cluster has shards, so the oldest is of a removed one. */
+/**
+ * Limits the remembered migrations, because each removed shard leaves an entry, also in every snapshot. No cluster has this many shards, so
+ * the oldest entry belongs to a removed one.
+ */
 const MAX_SOURCE_SHARDS = 2048;
 
 export interface Owned {
@@ -26,7 +29,7 @@ export class OwnershipRecords implements RecordedState {
   owned: Owned | null = null;
   private readonly lastMoves = new Map<string, string>();
 
-  /** @param onLive the master of this replica has recorded whether the shard elects by itself */
+  /** @param onLive called when this replica's master records whether the shard uses shard elections */
   constructor(private readonly onLive: (electsInShard: boolean) => void) {}
 
   apply(record: string, isLive: boolean): void {

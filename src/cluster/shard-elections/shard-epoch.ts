@@ -1,6 +1,6 @@
 /**
- * Takes a new configuration epoch without votes, so that other nodes and clients prefer this leader's claims. The epoch is committed
- * before it is announced. So a replaced master cannot take one, and the epochs of a shard grow with its terms.
+ * Raises the config epoch without votes, so that other nodes and clients prefer this leader's claims. The epoch is committed before it is
+ * announced. So a replaced master cannot obtain one, and a shard's epochs grow with its terms.
  */
 import { laterEpoch } from '../../failover/epoch.js';
 import type { GroupConfirmation } from '../group-confirmation.js';
@@ -27,7 +27,9 @@ export class ShardEpoch {
     return this.isWanted || this.cancelCommit !== null;
   }
 
-  /** If an epoch is being committed and proves too small, the replies to its announcement cause another call. */
+  /**
+   * Requests a higher epoch, unless one is being committed. If that one proves too low, the replies to its announcement cause another call.
+   */
   raise(): void {
     this.isWanted = this.cancelCommit === null;
     this.parts.scheduler.wake();
@@ -57,7 +59,10 @@ export class ShardEpoch {
     });
   }
 
-  /** The loss of a machine makes many shards elect together. Each skips another number of epochs, which avoids rounds of collisions. */
+  /**
+   * How many epochs this shard skips. The loss of a machine makes many shards elect together, and different counts avoid rounds of epoch
+   * collisions.
+   */
   private get shardRank(): number {
     const { nodes, myself } = this.parts.context.view;
     return [...nodes].filter(({ slots, shardId }) => slots.size > 0 && shardId < myself.shardId).length;

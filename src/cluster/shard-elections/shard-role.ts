@@ -1,6 +1,6 @@
 /**
- * With `cluster-shard-elections` the durable group of a shard elects like any other group (failover/durable/policies/listed.ts).
- * This class applies the result to the node's role and announces it. On the leader it also records which rule the shard follows.
+ * With `cluster-shard-elections` a shard's durable group elects its leader like any other group (failover/durable/policies/listed.ts). This
+ * class applies the result to the node's role and announces it. On the leader it also records the shard's election mode.
  */
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
@@ -37,13 +37,13 @@ export interface ShardRoleParts {
 }
 
 export class ShardRole {
-  /** The group repeats an election whose result comes before the node has joined the cluster. */
+  /** Election results are ignored until the node has joined the cluster. The group then repeats the election. */
   private hasStarted = false;
   private groupState = '';
-  /** The {@link groupState} in which this leader has last recorded the rule. A replica that restarts may need that record again. */
+  /** The {@link groupState} at which this leader last recorded the election mode. A restarted replica may need that record again. */
   private declaredState = '';
   private announcedTerm = 0;
-  /** Set while this node's master says that it is a replica. The view keeps it as the master until this node leaves it. */
+  /** Set while this node's master reports that it is a replica. The view keeps it as the master until this node follows another. */
   private masterOfMasterId: MessageHeader['masterId'] = null;
   /** Publishes the events of this node's promotion, which name its new epoch. */
   private publishPromotion: (() => void) | null = null;
@@ -57,7 +57,7 @@ export class ShardRole {
     this.observeGroup();
   }
 
-  /** The group has elected this replica, or an operator accepts the loss of writes. */
+  /** Promotes this replica, because the group has elected it or an operator accepts the loss of writes. */
   promote(acceptsLoss = false): void {
     const { context, committedSlots, role, messenger, events, manualFailover, shardEpoch } = this.parts;
     const { myself } = context.view;
@@ -66,7 +66,8 @@ export class ShardRole {
     const [master, peer, forced] = [peerReference(former), peerReference(myself), manualFailover.isReady];
     events.publish({ kind: 'attempt-started', master, reasons: 'its shard has elected it' });
     myself.configEpoch = laterEpoch(myself.configEpoch, former.configEpoch);
-    // The record of an outdated dataset may have slots that have moved since. The bus knows better then.
+    // After an accepted loss keep the slots known from the bus, because the record of an outdated dataset may list slots that have moved
+    // since.
     if (!acceptsLoss) committedSlots.restore(former);
     role.becomeMaster(former);
     shardEpoch.raise();
@@ -78,11 +79,12 @@ export class ShardRole {
     };
   }
 
-  /** The group has found its leader. If no known node has that address, {@link handleHeader} finds the leader later. */
+  /** Follows the leader that the group has found. If no known node has that address, {@link handleHeader} finds the leader later. */
   followAddress({ host, port }: MemberAddress): void {
     const { context, replication } = this.parts;
     const { view } = context;
-    // A node that has lost its disk leaves an entry with the same address. After a restart neither has been heard.
+    // A node that has lost its disk leaves a second entry with the same address. Prefer the one heard from last, or the current master
+    // after a restart.
     const isMaster = (node: KnownNode): number => Number(node === view.myself.master);
     const leader = [...view.nodes]
       .filter(
@@ -100,13 +102,16 @@ export class ShardRole {
     else link.onMasterAlive();
   }
 
-  /** A node without a leader also follows one that it hears on the bus. It may be no voter yet, or be paused for a switchover. */
+  /**
+   * Lets a node without a leader follow one that announces itself on the bus. The node may not be a voter yet, or may be paused for a
+   * switchover.
+   */
   handleHeader(sender: KnownNode, { masterId }: MessageHeader): void {
     const { context, replication, manualFailover } = this.parts;
     const { myself, electsInShard } = context.view;
     const { group, role } = replication;
     if (sender === myself.master) this.masterOfMasterId = masterId;
-    // Such a master sends no heartbeats, and does not maintain the record.
+    // A master without shard elections sends no heartbeats, and does not maintain the ownership record.
     if (sender === myself.master && sender.shardElections === 'unsupported')
       this.parts.committedSlots.setRule(false);
     if (
@@ -186,8 +191,8 @@ export class ShardRole {
   }
 
   /**
-   * A master that restarts with only its nodes.conf begins a new group, which can never form if its replicas have elected
-   * a successor. It has neither data nor acknowledged writes to lose.
+   * Whether this master has restarted with only its nodes.conf, and its replicas have elected a successor. Its new group can then never
+   * form, and it has neither data nor acknowledged writes to lose.
    */
   private isReplacedBy(leader: KnownNode): boolean {
     const { context, keyspace, replication } = this.parts;

@@ -1,7 +1,7 @@
 /**
- * Another master claims slots of this one, and its epoch is not smaller. With shard elections that proves nothing, because each election
- * raises an epoch. So this master asks the claimant which of the slots its shard *holds*: it owns them, and is not moving them away.
- * It concedes those without deleting a key, and outbids the claim to the others.
+ * Resolves another master's claim to this master's slots under an equal or higher epoch. With shard elections such a claim proves nothing,
+ * because each election raises an epoch. So this master asks the claimant which of the slots its shard *holds*, meaning that it owns them
+ * and is not moving them away. It concedes those without deleting a key, and outbids the claim to the rest.
  */
 import type { Reply } from '../../client/reply.js';
 import type { Server } from '../../engine/server/server.js';
@@ -19,7 +19,7 @@ import { SlotSet } from '../view/slots.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { ShardEpoch } from './shard-epoch.js';
 
-/** A resharding key by key causes a short dispute for each slot, so those of this time share one question. */
+/** Disputes within this interval share one query, because a key-by-key resharding causes a short dispute for each slot. */
 const QUESTION_INTERVAL_MS = 100;
 
 export interface SlotDisputesParts {
@@ -39,7 +39,7 @@ interface Claim {
 }
 
 export class SlotDisputes {
-  /** Only the outcome of their move decides about these slots (slot-migration/outcome-search.ts). */
+  /** The slots granted to another master. Only the outcome of their migration decides who owns them (slot-migration/outcome-search.ts). */
   grantedSlots: () => SlotSet = () => new SlotSet();
   private readonly claims = new Map<KnownNode, Claim>();
   private readonly questions = new Map<KnownNode, SlotQuestion>();
@@ -47,7 +47,7 @@ export class SlotDisputes {
 
   constructor(private readonly parts: SlotDisputesParts) {}
 
-  /** Those of the slots that this master holds. */
+  /** The given slots that this master owns and is not moving away. */
   heldAmong(slots: SlotSet): SlotSet {
     return this.ownedAmong(slots).difference(SlotSet.of(this.parts.context.view.migratingTo.keys()));
   }
@@ -64,7 +64,10 @@ export class SlotDisputes {
     else this.claims.set(claimant, { epoch, slots });
   }
 
-  /** An operator makes this master lead with outdated data, so the claims of other shards count for more than its record. */
+  /**
+   * Concedes all disputed slots. An operator has made this master lead with outdated data, so the claims of other shards outweigh its
+   * record.
+   */
   concedeAll(): void {
     for (const [claimant, { slots }] of this.claims) this.concede(this.ownedAmong(slots), claimant);
     this.clear();
@@ -110,7 +113,7 @@ export class SlotDisputes {
       scheduler.wake();
       if (view.find(claimant.id) !== claimant) return;
       const held = parseHeld(reply);
-      // A slot may have left and come back since the answer was given.
+      // A slot may have left and come back since the claimant responded.
       const isOutdated = held.slots.size > 0 && view.gainCount !== gainCount;
       if (this.mayDecide && !isOutdated) this.decide(claimant, claim, held);
       else if (!this.claims.has(claimant)) this.claims.set(claimant, claim);
@@ -154,7 +157,7 @@ export class SlotDisputes {
   }
 }
 
-/** Anything but `epoch ranges` names no slots. */
+/** Parses a reply of the form `epoch ranges`. Any other reply yields no slots. */
 function parseHeld(reply: Reply | undefined): Claim {
   const [epoch = '', ...ranges] = typeof reply === 'string' ? reply.split(' ') : [];
   return { epoch: parseEpoch(epoch) ?? NO_EPOCH, slots: parseRanges(ranges.join(' ')) ?? new SlotSet() };

@@ -47,7 +47,7 @@ export class CommandBatch {
     this.advance(writeLatin1(this.buffer, at + payloadBytes, RESTORE_END));
   }
 
-  /** The beginning of the same command. {@link raw} must add the payload, and {@link restoreTail} the end. */
+  /** Starts a RESTORE command. {@link raw} must add the payload, and {@link restoreTail} the end. */
   beginRestore(key: string, expireAtMs: number, payloadBytes: number): void {
     this.reserve(key.length + FRAME_BYTES);
     this.advance(this.restoreHead(key, expireAtMs, payloadBytes));
@@ -65,13 +65,13 @@ export class CommandBatch {
     this.advance(this.used + bytes.length);
   }
 
-  /** Hands over what was collected. */
+  /** Passes the collected bytes to `onFull`. */
   flush(): void {
     if (this.used === 0) return;
     const full = this.buffer.subarray(0, this.used);
     const rest = this.buffer.subarray(this.used);
     this.used = 0;
-    // New buffers for gigabytes of data would keep the garbage collector busy.
+    // Reuse the buffer if possible, because new buffers for gigabytes of data would keep the garbage collector busy.
     if (this.onFull(full)) return;
     this.buffer = rest.length >= BATCH_BYTES / 2 ? rest : Buffer.allocUnsafeSlow(BATCH_BYTES);
   }

@@ -1,9 +1,9 @@
 /**
- * The source's side of moving whole slots, as a pure state machine: each event gives the next state, and what to do.
+ * The source's side of an atomic slot migration, as a pure state machine: each event yields the next state and an action.
  *
- * The slots belong to the source until it has granted them. From then on it does not know whether the target has taken
- * them, until the target says so, its claim arrives over the bus, or it can be excluded that there will be one. Until then
- * nobody may write to the slots here. The names of the states are those of Valkey.
+ * The source owns the slots until it grants them. After that it does not know whether the target has taken them, until the target says so,
+ * its claim arrives over the bus, or a claim has become impossible. Meanwhile nobody may write to the slots here. The state names are
+ * Valkey's.
  */
 import { nextEpoch, type Epoch } from '../../failover/epoch.js';
 
@@ -24,7 +24,7 @@ export type ExportEvent =
   | 'accepted'
   /** All keys have been sent; later changes follow. */
   | 'snapshot-sent'
-  /** Only a few bytes are on their way to the target. */
+  /** Only a few bytes are still in flight to the target. */
   | 'close-behind'
   /** Writes can be paused now. */
   | 'pausable'
@@ -43,7 +43,7 @@ export type ExportEvent =
 export type ExportAction =
   | 'nothing'
   | 'send-snapshot'
-  /** Ask the target how far it is. */
+  /** Ask the target for its progress. */
   | 'ask-progress'
   | 'wait-for-pausable'
   /** Pause writes, send the last changes, and ask the target whether it has them. */
@@ -99,7 +99,7 @@ export interface OutcomeFacts {
   readonly elapsedMs: number;
   /** After this time the target cannot take the slots any more. */
   readonly limitMs: number;
-  /** A majority holds the target to have failed, or it is no member any more. */
+  /** The target is marked as FAIL, or is no longer a member of the cluster. */
   readonly hasTargetFailed: boolean;
   /** A replica may replace the target, and then has the slots if the target had them. */
   readonly hasSuccessor: boolean;
@@ -114,11 +114,10 @@ export function mayKeepSlots(facts: OutcomeFacts): boolean {
 }
 
 /**
- * The epoch with which the target is to claim the slots; null if none is left.
+ * The epoch with which the target will claim the slots; null if the epochs are exhausted.
  *
- * While a node waits for the outcome of its own grant, it takes slots only with a smaller epoch. So masters that move slots in a
- * circle would wait for each other if all chose the same one. Grants to a greater id are even and the others odd, and every circle
- * has both.
+ * A node that awaits the outcome of its own grant accepts slots only with a lower epoch. So masters that move slots in a cycle would
+ * deadlock if all chose the same epoch. Grants to a higher node id use even epochs and the others odd ones, and every cycle has both.
  */
 export function epochToGrant(current: Epoch, sourceId: string, targetId: string): Epoch | null {
   const epoch = nextEpoch(current);

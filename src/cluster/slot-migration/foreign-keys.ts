@@ -1,6 +1,6 @@
 /**
- * Keys on this node whose slots belong to another one: parts of imports, and what is left of slots that were moved away. It
- * marks them for this node's replicas and log, and deletes them unless the slots become this node's.
+ * Keys on this node whose slots belong to another node: partial imports, and the remains of slots that were moved away. This class marks
+ * them for the replicas and the AOF, and deletes them unless this node acquires their slots.
  */
 import { toNodeId } from '../../failover/identity.js';
 import type { KnownNode } from '../view/node.js';
@@ -21,7 +21,7 @@ export class ForeignKeys {
     this.marks = new ImportMarks(server.keyspace, (mark, epoch) => {
       const { master } = view.myself;
       if (master === null) return;
-      // The bus brings the same claim. But this replica may have to replace its master before that.
+      // The bus delivers the same claim, but this replica may be promoted before that.
       if (epoch > master.configEpoch) master.configEpoch = epoch;
       view.ledger.observe(epoch);
       for (const share of this.sharesOfSource(mark).values()) view.setOwnerOfAll(share, master);
@@ -30,7 +30,7 @@ export class ForeignKeys {
     records.add(this.marks);
   }
 
-  /** This replica replaces its master. Slots that the master was taking are claimed, too. */
+  /** On promotion: claims the slots that the former master was about to acquire. */
   claimTaken(): void {
     const { context, ownership } = this.parts;
     const { view } = context;
@@ -41,7 +41,7 @@ export class ForeignKeys {
         continue;
       }
       for (const [source, share] of this.sharesOfSource(mark)) {
-        // The source has given up waiting, and has gone on with the slots.
+        // The source has stopped waiting and has kept the slots.
         if (source.id === mark.owner && source.configEpoch > mark.epoch) continue;
         view.setOwnerOfAll(share, view.myself);
         ownership.endedImports.add(share, source);
@@ -49,7 +49,10 @@ export class ForeignKeys {
     }
   }
 
-  /** With shard elections the record alone decides, because the source keeps the slots only after this shard has revoked it. */
+  /**
+   * With shard elections the `taking` record alone decides, because the source keeps the slots only after this shard has revoked that
+   * record.
+   */
   private completeTaking({ name, owner, slots }: ImportMark, epoch: Epoch): void {
     const {
       context: { view },
@@ -73,9 +76,9 @@ export class ForeignKeys {
   }
 
   /**
-   * This node has become a master with the dataset of another process. It deletes the keys of imports that were not
-   * completed, and of slots that its shard has given away.
-   * @param isOfOtherShard the dataset is an old copy of another shard, whose keys would come back if one of its slots moved here
+   * Called when this node becomes a master with the dataset of another process. Deletes the keys of incomplete imports, and of slots that
+   * its shard has given away.
+   * @param isOfOtherShard the dataset is an old copy of another shard, whose keys would reappear if one of its slots moved here
    */
   dropInherited(isOfOtherShard = false): void {
     const { server, context, slotIndex } = this.parts;
@@ -96,8 +99,8 @@ export class ForeignKeys {
   }
 
   /**
-   * A master may have keys of other slots for which it has neither a record nor a mark, for example from a master that ran Redis.
-   * They may be the only copies, so it imports such a slot, or takes it if it has no owner.
+   * Keeps keys of foreign slots that no record or mark explains, such as those inherited from a Redis master. They may be the only copies,
+   * so the slot is set to importing, or claimed if it has no owner.
    */
   keepUnexplained(): void {
     const { server, context, slotIndex } = this.parts;
@@ -106,7 +109,7 @@ export class ForeignKeys {
       const owner = view.ownerOf(slot);
       if (owner === view.myself || view.importingFrom.has(slot) || view.givenAway.has(slot)) continue;
       if (server.keyspace.hiddenSlots?.has(slot) === true) continue;
-      // Keys alone give no right to a slot that the shard's record lacks.
+      // With shard elections, keys alone do not entitle a shard to a slot that its ownership record lacks.
       if (owner === null && view.electsInShard) continue;
       if (owner === null) {
         log.warning(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
@@ -122,8 +125,8 @@ export class ForeignKeys {
   }
 
   /**
-   * On a replica: forgets that a slot was given away when its keys are gone. A master that writes no records may import the
-   * slot again, and these keys must not be deleted.
+   * On a replica: forgets that a slot was given away once its keys are gone. A master that writes no records may import the slot again, and
+   * those keys must not be deleted.
    */
   forgetEmptied(): void {
     const { context, slotIndex, server } = this.parts;
@@ -134,21 +137,21 @@ export class ForeignKeys {
     }
   }
 
-  /** Keys of these slots are about to arrive, or the slots were moved away. */
+  /** Hides the keys of slots that are about to be imported or were moved away, and records that. */
   mark(kind: MarkKind, name: string, ownerId: string, slots: SlotSet): ImportMark {
     const mark = this.marks.begin(name, ownerId, slots, kind);
     this.record(kind, name, `${ownerId} ${formatRanges(slots)}`);
     return mark;
   }
 
-  /** The marked slots are this node's, and that is on its disk. */
+  /** Removes a mark once this node owns its slots and has saved that. */
   unmark({ name }: ImportMark): void {
     this.marks.remove(name);
     this.record('taken', name);
     this.parts.records.send();
   }
 
-  /** Writes a record for the replicas and for the log. */
+  /** Writes a record for the replicas and the AOF. */
   record(kind: RecordKind, name: string, rest = ''): void {
     this.parts.records.write(rest === '' ? `${kind} ${name}` : `${kind} ${name} ${rest}`);
   }

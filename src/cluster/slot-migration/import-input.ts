@@ -1,7 +1,7 @@
 /**
- * The connection over which another master sends the keys of slots. Its commands are executed like those of other clients,
- * so that they reach this node's log and replicas, and wait while this node pauses writes. But expired keys stay visible to
- * them, because the other master decides when a key expires.
+ * The connection over which another master sends the keys of slots. Its commands run like those of other clients, so that they reach this
+ * node's AOF and replicas, and wait while this node pauses writes. But expired keys stay visible to them, because the source decides when a
+ * key expires.
  */
 import type { ConnectionHandler } from '../../base/platform/platform.js';
 import type { OutputBuffer } from '../../base/resp/output-buffer.js';
@@ -62,7 +62,7 @@ export class ImportInput implements ConnectionHandler {
     const { expiryMode } = keyspace;
     keyspace.expiryMode = 'see';
     execute();
-    // A command of this connection cannot change the role.
+    // Restoring the saved mode is safe, because no command on this connection can change the role.
     keyspace.expiryMode = expiryMode;
   }
 }

@@ -1,9 +1,9 @@
 /**
- * The slots of which this node has keys that are not its own: a part of an import, or what is left of slots that were moved
- * away. Their keys are hidden from clients, and deleted if the slots do not become this node's.
+ * Marks the slots of which this node has keys without owning them: partial imports, and the remains of slots that were moved away. Their
+ * keys are hidden from clients, and deleted unless this node acquires the slots.
  *
- * A master records each change (move-records.ts). So a replica that replaces it, and the node itself after a restart, know
- * which keys to delete.
+ * A master records each change (move-records.ts), so that a promoted replica, or the node itself after a restart, knows which keys to
+ * delete.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
@@ -15,7 +15,7 @@ import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 export interface ImportMark {
   /** The name of the migration. */
   readonly name: string;
-  /** The id of the node with the true keys. */
+  /** The id of the node that has the authoritative keys. */
   readonly owner: string;
   readonly slots: SlotSet;
   /** `left`: the slots were this node's, and their keys are being deleted. */
@@ -41,7 +41,7 @@ export class ImportMarks implements RecordedState {
 
   constructor(
     private readonly keyspace: Keyspace,
-    /** The master of this replica has taken slots. */
+    /** Called when this replica's master has acquired slots. */
     private readonly onTaken: (mark: ImportMark, epoch: Epoch) => void,
   ) {}
 
@@ -64,7 +64,7 @@ export class ImportMarks implements RecordedState {
     if (this.marks.delete(name)) this.hide();
   }
 
-  /** The slots belong to this node from now on. */
+  /** Makes the keys of a mark visible, because this node now owns its slots. */
   reveal(mark: ImportMark): void {
     mark.isHidden = false;
     this.hide();
@@ -85,7 +85,7 @@ export class ImportMarks implements RecordedState {
     } else if (kind === 'taking' && mark !== undefined) {
       mark.epoch = parseEpoch(rest[0] ?? '');
     } else if (kind === 'taken' && mark !== undefined) {
-      // A log can be from the time when this node was in another shard.
+      // Only live records count, because the AOF can date from a time when this node was in another shard.
       if (isLive && mark.epoch !== null) this.onTaken(mark, mark.epoch);
       this.remove(name);
     } else if (kind === 'dropped') {

@@ -1,12 +1,12 @@
 /**
- * The target's side of moving whole slots, as a pure state machine. The target takes the slots only after the source has
- * granted them, and only a short time after it has reported that it has everything. So the source knows after that time
- * that a target which did not take the slots never will. The names of the states are those of Valkey.
+ * The target's side of an atomic slot migration, as a pure state machine. The target takes the slots only after the source has granted
+ * them, and only within a short time after reporting that it has all data. After that time the source knows that a target which has not
+ * taken the slots never will. The state names are Valkey's.
  */
 export type ImportState =
   | 'receiving-snapshot'
   | 'failover-requested'
-  /** The replicas are told first, so that one that replaces this node claims the slots, too. */
+  /** The slots are granted. The replicas are notified before this node claims them, so that a successor claims them too. */
   | 'failover-granted'
   | 'success'
   | 'failed';
@@ -21,14 +21,14 @@ export function grantLimitMs(nodeTimeoutMs: number): number {
 /** This node's knowledge when the source grants the slots, and again just before it takes them. */
 export interface GrantFacts {
   readonly state: ImportState;
-  /** Since this node has reported that it has everything. */
+  /** The time since this node reported that it has all data. */
   readonly elapsedMs: number;
   readonly limitMs: number;
   readonly isMaster: boolean;
   readonly isServing: boolean;
   /** The source still is the owner of all slots, and has not failed. */
   readonly isSourceOwner: boolean;
-  /** Why the keys here are not those of the source; null: they are. */
+  /** Why this node's keys differ from the source's; null if they match. */
   readonly problem: string | null;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Sends a large value to the target of a slot move, step by step, as it was at the beginning.
+ * Sends a large value to the target of a slot migration incrementally, from a frozen copy.
  *
- * A payload of RESTORE is exact and costs the least, but it is one argument. A value whose payload would be too long goes as ordinary
+ * A RESTORE payload is exact and cheapest, but it is a single argument. A value whose payload would be too long is sent as ordinary
  * commands instead, which every target, its replicas and its AOF accept.
  */
 import type { Entry } from '../../data/keyspace/entry.js';
@@ -10,7 +10,7 @@ import { piecesOf } from '../../data/value-types/index.js';
 import { DumpEncoder, type DumpOptions } from '../../engine/persistence/rdb/dump-payload.js';
 import type { CommandBatch } from './command-batch.js';
 
-/** The target, its replicas and its AOF each hold a whole payload in memory. */
+/** The limit for a RESTORE payload, because the target, its replicas and its AOF each hold all of it in memory. */
 const MAX_PAYLOAD_BYTES = 64 * 1024 * 1024;
 
 export class LargeKey {
@@ -32,7 +32,7 @@ export class LargeKey {
     this.key = entry.key;
     this.expireAtMs = entry.expiresAtMs ?? 0;
     this.frozen = entry.freeze();
-    // Commands cannot set the times at which a stream's consumers were last seen.
+    // Streams prefer RESTORE, because commands cannot set the times at which their consumers were last seen.
     const isStream = entry.type === TypeCode.Stream;
     this.steps = this.send(isStream ? targetLimitBytes : Math.min(targetLimitBytes, MAX_PAYLOAD_BYTES));
   }

@@ -1,4 +1,6 @@
-/** The parts that both sides of a slot migration use, and the form in which CLUSTER GETSLOTMIGRATIONS shows one. */
+/**
+ * The dependencies that both sides of an atomic slot migration share, and the entry that CLUSTER GETSLOTMIGRATIONS shows for a migration.
+ */
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Replication } from '../../replication/replication.js';
 import type { Server } from '../../engine/server/server.js';
@@ -31,12 +33,12 @@ export interface MigrationParts {
   readonly scheduler: WorkScheduler;
 }
 
-/** Times are those of the node's clock, in Unix milliseconds. */
+/** One migration in CLUSTER GETSLOTMIGRATIONS. Times are Unix milliseconds by this node's clock. */
 export interface MigrationEntry {
   readonly name: string;
   readonly operation: 'EXPORT' | 'IMPORT';
   readonly ranges: string;
-  /** Empty on a replica. */
+  /** The id of the target node; empty on a replica. */
   readonly targetId: string;
   readonly sourceId: string;
   readonly createdMs: number;

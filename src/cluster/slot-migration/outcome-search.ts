@@ -1,6 +1,6 @@
 /**
- * Finds out whether the target of a migration has the slots, after it was granted them and did not answer. The node to ask
- * is the target, or the replica that has replaced it.
+ * Finds out whether the target of a migration has the slots, after it was granted them and did not respond. The query goes to the target,
+ * or to the replica that has replaced it.
  */
 import type { KnownNode } from '../view/node.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
@@ -11,7 +11,7 @@ import type { MigrationParts } from './migration-parts.js';
 import { SlotQuestion } from './slot-question.js';
 
 export interface OutcomeListener {
-  /** This node has the slots with this configuration epoch. */
+  /** The node `owner` has acquired the slots with this config epoch. */
   onTaken(owner: KnownNode, epoch: Epoch): void;
   /** No other node has the slots, or will take them. */
   onNotTaken(reason: string): void;
@@ -26,7 +26,7 @@ export class OutcomeSearch {
   constructor(
     private readonly parts: MigrationParts,
     private readonly entry: { readonly name: string; readonly ranges: string },
-    /** Undefined if that node has been forgotten. */
+    /** The target of the migration; undefined if that node has been forgotten. */
     private readonly target: KnownNode | undefined,
     private readonly listener: OutcomeListener,
   ) {
@@ -50,7 +50,7 @@ export class OutcomeSearch {
       elapsedMs,
       limitMs: limitMs + nodeTimeoutMs,
       hasTargetFailed: !isMember || (successor === target && target.health === 'failed'),
-      // A failed target or its failed replica may return with writes that a durable shard has promised to keep.
+      // A failed target or its failed replica may return with writes that a durable shard has acknowledged.
       hasSuccessor:
         isMember && (replication.group.isEnabled || [...target.replicas].some(({ isUsable }) => isUsable)),
     });
@@ -64,12 +64,15 @@ export class OutcomeSearch {
     this.ask(successor, () => listener.onNotTaken('the target has not taken the slots'));
   }
 
-  /** No reply to the grant can come any more. A question ends the import, so a shard that always asks need not wait for the time limit. */
+  /**
+   * Called when no reply to the grant can arrive any more. With shard elections the query itself ends the import, so there is no need to
+   * wait for the time limit.
+   */
   hurry(): void {
     this.isHurried = this.parts.context.view.electsInShard;
   }
 
-  /** The target's node was forgotten, but its shard may have the slots. */
+  /** Queries every other shard in turn, because the target node was forgotten but its shard may have the slots. */
   private askAllShards(): void {
     const { view } = this.parts.context;
     const next = [...view.nodes].find(

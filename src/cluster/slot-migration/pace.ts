@@ -1,17 +1,17 @@
 /**
- * When the next part of a snapshot is sent, and how large it is.
+ * Decides when the next batch of a slot migration's snapshot is sent, and how large it is.
  *
- * While clients are served, the source asks the target for its progress after every few parts, and stays only a little ahead of
- * the answers. So it works in short steps, and nothing piles up before the target's clients.
+ * While it serves clients, the source asks the target for its progress every few batches, and stays only slightly ahead of the responses.
+ * So it works in short steps, and no backlog delays the target's clients.
  */
 import type { Server } from '../../engine/server/server.js';
 
 const PARTS_AT_ONCE = 4;
-/** With one question the target would be idle until the next parts arrive. */
+/** With only one progress check in flight the target would be idle until the next batches arrive. */
 export const QUESTIONS_UNDER_WAY = 2;
-/** Clients count as served for this time after a command. */
+/** The server counts as serving clients for this long after a command. */
 const SERVING_MS = 100;
-/** A part grows by one slice for this much traffic of the clients since the last part. */
+/** A batch grows by one slice for each such amount of client traffic since the last batch. */
 const TRAFFIC_PER_SLICE_BYTES = 128 * 1024;
 /** This limits how far the source gets ahead of the target under load: about 8 MB. */
 const MOST_SLICES = 16;
@@ -24,7 +24,7 @@ export class Pace {
 
   constructor(private readonly server: Server) {}
 
-  /** The number of slices in the next part. A busy server has few and long turns, and with one slice each it would not finish. */
+  /** The number of slices in the next batch. A busy server has few, long turns, and would never finish with one slice in each. */
   nextSlices(): number {
     const { totalNetInputBytes, totalNetOutputBytes } = this.server.statistics;
     const trafficBytes = totalNetInputBytes + totalNetOutputBytes;
@@ -34,7 +34,7 @@ export class Pace {
     return Math.min(MOST_SLICES, 1 + Math.floor(newBytes / TRAFFIC_PER_SLICE_BYTES));
   }
 
-  /** Called after each part. Returns whether to ask the target now. */
+  /** Called after each batch. Returns whether to ask the target for its progress now. */
   mustAsk(): boolean {
     const { steadyNowMs, statistics } = this.server;
     if (statistics.totalCommandsProcessed !== this.commands) this.servedMs = steadyNowMs;

@@ -8,7 +8,7 @@ export function formatProgress({ slots, keys }: MigrationProgress): string {
   return `sent ${slots} slots, ${keys} keys`;
 }
 
-/** Null for any other message. */
+/** Parses a progress message; null for any other message. */
 export function parseProgress(message: string): MigrationProgress | null {
   const [, slots, keys] = /^sent ([0-9]+) slots, ([0-9]+) keys$/.exec(message) ?? [];
   return slots === undefined || keys === undefined ? null : { slots: Number(slots), keys: Number(keys) };

@@ -21,7 +21,7 @@ export interface Grant {
 
 export class RecordedGrant implements RecordedState, OutcomeListener {
   private grant: Grant | null = null;
-  /** Only for an inherited grant. */
+  /** The slots and the resolver of an inherited grant; otherwise null. */
   private inherited: { readonly slots: SlotSet; readonly search: OutcomeSearch } | null = null;
 
   /** @param onLeft the target has taken the slots of an inherited grant */
@@ -56,14 +56,14 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
     this.grant = null;
   }
 
-  /** This master is about to grant slots. */
+  /** Records the grant before this master sends it. */
   begin({ name, targetId, ranges }: Grant): void {
     this.grant = { name, targetId, ranges };
     for (const record of this.records) this.parts.records.write(record);
     this.parts.records.send();
   }
 
-  /** This master knows who has the slots. */
+  /** Records the end of the grant, once this master knows who owns the slots. */
   settle(): void {
     const { grant, parts } = this;
     if (grant === null) return;
@@ -72,7 +72,7 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
     parts.records.send();
   }
 
-  /** This node has become a master with the dataset of another process. */
+  /** Resumes an open grant when this node becomes a master with the dataset of another process. */
   inherit(): void {
     const { grant, parts } = this;
     const { view, log } = parts.context;
@@ -94,7 +94,7 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
     else inherited.search.tick();
   }
 
-  /** This node is not a master any more. The grant stays in the dataset until the new master settles it. */
+  /** Called when this node is no longer a master. The grant stays in the dataset until the new master settles it. */
   stopSearch(): void {
     if (this.inherited === null) return;
     this.inherited.search.close();

@@ -1,6 +1,6 @@
 /**
- * Moves slots of this master to another one as a whole. It decides nothing itself: it turns what happens into events for
- * export-state.ts, and does what that says.
+ * The source's side of one atomic slot migration. It makes no decisions: it turns what happens into events for export-state.ts, and
+ * performs the resulting actions.
  */
 import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
@@ -24,11 +24,11 @@ import type { RecordedGrant } from './recorded-grant.js';
 import { SlotStream } from './slot-stream.js';
 import { WritePause } from './write-pause.js';
 
-/** The migration ends when the target is so slow that this much waits for it. */
+/** The migration fails when the target is so slow that this many bytes are waiting for it. */
 const LARGEST_BACKLOG_BYTES = 256 * 1024 * 1024;
-/** Writes are paused when at most this much was sent after the last question. The limit doubles with each question. */
+/** Writes are paused once at most this much was sent during a progress check. The threshold doubles with each check. */
 const CLOSE_BEHIND_BYTES = 64 * 1024;
-/** How long clients may wait for the target. Then they go on, and there is another attempt. */
+/** How long writes may stay paused for the target. After that they resume, and the pause is attempted again. */
 const LONGEST_PAUSE_MS = 1000;
 const MAX_PAUSES = 5;
 const QUESTION_INTERVAL_MS = 1000;
@@ -73,7 +73,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.link = new ImportLink(server, target, this);
   }
 
-  /** Has no effect after the slots were granted. */
+  /** Cancels the migration, unless the slots have already been granted. */
   cancel(): void {
     this.handle('cancel', 'cancelled by CLUSTER CANCELSLOTMIGRATIONS');
   }
@@ -157,9 +157,9 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.check();
   }
 
-  /** A greater epoch than the granted one makes sure that no claim of the target wins later. */
+  /** Keeps the slots, and raises the epoch above the granted one, so that no later claim of the target can win. */
   onNotTaken(reason: string): void {
-    // That epoch could also outbid the replica that is replacing this master. The search goes on meanwhile.
+    // The new epoch could also outbid a replica that is replacing this master, so only a leader proceeds. The queries continue meanwhile.
     if (!this.parts.replication.group.isLeading) return;
     this.handle('not-taken', reason);
     this.parts.ownership.raiseEpoch();
@@ -216,7 +216,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     }
   }
 
-  /** Sends the next part of the snapshot, and collected changes, at the end of this turn. */
+  /** Schedules the next batch of the snapshot, and the collected changes, for the end of this turn. */
   private schedule(): void {
     if (this.isScheduled || isOver(this.state)) return;
     this.isScheduled = true;
@@ -228,7 +228,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     const { stream, link, parts } = this;
     if (stream === null || link === null || isOver(this.state)) return;
     if (parts.server.suspension.isActive) {
-      // A slow script changes values now, and propagates these writes at its end. The target would get them twice.
+      // A slow script is changing values and propagates its writes only at its end, so the target would get them twice.
       this.isScheduled = true;
       parts.server.suspension.afterwards(() => parts.server.platform.timers.endOfTurn(this.pump));
       return;
@@ -258,7 +258,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     return this.openQuestions < (this.state === 'snapshotting' ? QUESTIONS_UNDER_WAY : 1);
   }
 
-  /** Asks the target how far it is. If it is close behind, writes are paused. */
+  /** Asks the target for its progress, and pauses writes once it has nearly caught up. */
   private askProgress(): void {
     const { stream } = this;
     if (stream === null || !this.mayAsk || !stream.isWhole) return;
@@ -279,7 +279,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     });
   }
 
-  /** Other pauses, scripts and failovers end first, so that nothing changes the dataset afterwards. */
+  /** Pauses writes once other pauses, scripts and failovers have ended, so that nothing changes the dataset afterwards. */
   private tryToPause(): void {
     const { pause, suspension, dispatcher } = this.parts.server;
     if (pause.isActive || suspension.isActive || dispatcher.isExecuting) return;
@@ -316,7 +316,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.search = new OutcomeSearch(this.parts, this.entry, this.target, this);
     this.handle('prepared');
     this.pause.extendToReads(LONGEST_PAUSE_MS, () => {
-      // Clients of other slots go on. These slots are not served until it is known who has them.
+      // Resume the clients of other slots. The granted slots are not served until their owner is known.
       view.slotsInDoubt = this.slots;
       this.pause.end();
     });

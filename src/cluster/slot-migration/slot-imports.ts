@@ -1,8 +1,8 @@
 /**
- * Slots that other masters send to this node as a whole.
+ * The target's side of atomic slot migrations.
  *
- * The order when this node takes slots: its replicas have all keys, then they are told that it takes the slots, and only
- * then it claims them. So a replica that replaces it at any moment claims the slots if it might have done so itself.
+ * This node acquires slots in a fixed order: its replicas receive all keys, then the record that it is taking the slots, and only then does
+ * it claim them. So a replica that replaces it at any point claims the slots whenever this node might have done so.
  */
 import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
@@ -21,7 +21,7 @@ interface SlotImport {
   readonly input: ImportInput;
   readonly mark: ImportMark;
   readonly entry: MigrationEntry;
-  /** The dataset at the beginning. FLUSHALL replaces it. */
+  /** The key table at the start of the import, to detect that FLUSHALL has replaced it. */
   readonly dataset: unknown;
   readonly errorsBefore: number;
   state: ImportState;
@@ -112,7 +112,7 @@ export class SlotImports {
     log.notice(`Receiving slots ${entry.ranges} from ${sourceId}.`);
   }
 
-  /** The source asks how far this node is. The reply shows that all earlier commands have been executed. */
+  /** Handles the source's progress check. The reply proves that all earlier commands have been executed. */
   confirm(client: Client, number: number): void {
     const found = this.of(client);
     if (found === undefined) return;
@@ -154,7 +154,7 @@ export class SlotImports {
   }
 
   /**
-   * Takes granted slots when all connected replicas know of it. Slow ones are not waited for, as with every write, unless a
+   * Claims granted slots once all connected replicas know of the grant. As with any write, slow replicas are not waited for unless a
    * durable group needs them. Called at the end of each turn.
    */
   check(): void {
@@ -166,18 +166,24 @@ export class SlotImports {
     }
   }
 
-  /** Only under `vedette serve`. Any other target follows its `maxmemory-policy`, as in Redis, so that a full cache can be resharded. */
+  /**
+   * Whether imports must not cause evictions, which holds only under `vedette serve`. Other targets follow their `maxmemory-policy`, as in
+   * Redis, so that a full cache can be resharded.
+   */
   private get forbidsEviction(): boolean {
     return this.parts.server.administration !== null;
   }
 
-  /** A key of MIGRATE fills an input buffer before RESTORE can refuse it. */
+  /** A key sent by MIGRATE occupies an input buffer before RESTORE can refuse it. */
   private get mayBufferMovedKey(): boolean {
     const { server, context } = this.parts;
     return context.view.importingFrom.size > 0 && server.memory.fitsWithoutClients;
   }
 
-  /** Returns whether an import is running. It ends with the turn, because one of its own commands may be about to run. */
+  /**
+   * Flags the running imports as out of memory, and returns whether there are any. They are aborted at the end of the turn, because one of
+   * their commands may be about to run.
+   */
   private noteShortage(): boolean {
     let isImporting = false;
     for (const each of this.imports.values()) {
@@ -206,7 +212,10 @@ export class SlotImports {
     return !isMissing || context.nowMs - preparedMs >= grantLimitMs(context.nodeTimeoutMs) / 2;
   }
 
-  /** A node claims all its slots with one epoch, also those that it has just granted to another node. */
+  /**
+   * Whether the import's epoch would take back slots that this node has just granted to another, because a node claims all its slots with
+   * one epoch.
+   */
   private wouldTakeBack({ mark }: SlotImport): boolean {
     const granted = this.grantedEpoch();
     return granted !== null && mark.epoch !== null && mark.epoch >= granted;
@@ -224,8 +233,8 @@ export class SlotImports {
   }
 
   /**
-   * The source has lost the connection after it had granted the slots. Returns whether this node has them. If not, it does
-   * not take them any more.
+   * Responds to a source that lost its connection after granting the slots. Returns whether this node has them; if not, it will never take
+   * them.
    */
   outcomeOf(name: string, slots: SlotSet): boolean {
     const { view } = this.parts.context;
@@ -242,7 +251,7 @@ export class SlotImports {
   /** Ends all imports: this node has another role, or leaves the cluster. */
   abandon(reason: string): void {
     for (const each of [...this.imports.values()]) {
-      // A successor may take granted slots, so the source must ask it.
+      // A successor may take granted slots, so the source gets no refusal and must query the outcome.
       if (each.mark.epoch === null) this.refuse(each, reason);
       else this.abort(each, reason);
     }
@@ -320,7 +329,7 @@ export class SlotImports {
     return refusalToTake({
       state: found.state,
       elapsedMs: nowMs - found.preparedMs,
-      // A durable source never takes its slots back without asking.
+      // With shard elections there is no time limit, because the source never takes its slots back without asking.
       limitMs: view.electsInShard ? Infinity : grantLimitMs(nodeTimeoutMs),
       isMaster: view.myself.isMaster && server.role === 'master',
       isServing: view.isServing,

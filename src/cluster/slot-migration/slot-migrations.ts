@@ -1,8 +1,8 @@
 /**
- * Moves whole slots between masters, as Valkey 9 does: the source sends the keys and then their changes, writes wait for a
- * moment, and the target becomes the owner of all slots at once. Clients see no ASK and no TRYAGAIN.
+ * Atomic slot migration, as in Valkey 9: the source sends the keys and then their changes, writes pause briefly, and the target becomes the
+ * owner of all slots in one step. Clients see no ASK and no TRYAGAIN.
  *
- * This class keeps the migrations of a node. One at a time leaves it; several may arrive.
+ * This class manages a node's migrations. Exports run one at a time; imports may run concurrently.
  */
 import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
@@ -46,28 +46,28 @@ export class SlotMigrations {
     });
   }
 
-  /** Slots were granted to another node. No replica may take over from this one until it is known who has them. */
+  /** Whether slots are granted to another node. No replica may take over from this master until their owner is known. */
   get hasGranted(): boolean {
     return this.grantedEpoch !== null;
   }
 
-  /** The epoch of that grant; null without one. */
+  /** The epoch of the open grant; null without one. */
   get grantedEpoch(): Epoch | null {
     return this.exports[0]?.grantedEpoch ?? null;
   }
 
-  /** Why this node cannot move whole slots now; null: it can. */
+  /** Why this node cannot start a migration now; null if it can. */
   get problem(): string | null {
     if (!this.parts.context.view.myself.isMaster) return 'ERR Please use MIGRATESLOTS only with masters.';
     return this.grant.isInherited ? 'TRYAGAIN The outcome of an earlier move is not known yet' : null;
   }
 
-  /** This replica's master is taking slots. */
+  /** Whether this replica's master is about to claim granted slots. */
   get isTaking(): boolean {
     return this.imports.foreignKeys.marks.all.some(({ epoch }) => epoch !== null);
   }
 
-  /** This node has loaded its dataset. A master goes on with the moves of its former process, or ends them. */
+  /** Called once the dataset is loaded. A master resumes or ends the slot moves of its previous process. */
   start(): void {
     const { server, context, records, openSlots } = this.parts;
     const { foreignKeys } = this.imports;
@@ -86,8 +86,8 @@ export class SlotMigrations {
   }
 
   /**
-   * This replica replaces its master, and goes on with its moves or ends them.
-   * @param hasShardData false if the dataset is from another shard, so that its keys are no part of an import
+   * On promotion: resumes or ends the slot moves of the former master.
+   * @param hasShardData false if the dataset is from another shard, so that its keys are not part of an import
    */
   takeOver(hasShardData: boolean): void {
     const { openSlots } = this.parts;

@@ -10,7 +10,10 @@ const TIMEOUT_MS = 1000;
 export class SlotQuestion implements ImportLinkOwner {
   private readonly link: ImportLink;
   private readonly timer: Timer;
-  /** Elsewhere the user of replication may lack the right to ask. */
+  /**
+   * Whether to verify the node's id. That is done only with shard elections, because elsewhere the replication user may not be allowed to
+   * run CLUSTER MYID.
+   */
   private readonly checksId: boolean;
 
   constructor(
@@ -18,7 +21,7 @@ export class SlotQuestion implements ImportLinkOwner {
     private readonly node: KnownNode,
     /** The arguments of CLUSTER IMPORTSLOTS. */
     private readonly words: readonly string[],
-    /** Gets undefined if the node refuses or does not answer. */
+    /** Receives undefined if the node refuses or does not respond. */
     private readonly onAnswer: (reply: Reply | undefined) => void,
   ) {
     this.checksId = server.config.values['cluster-shard-elections'];

@@ -1,15 +1,15 @@
 /**
- * The data of slots for their new owner, as commands: first every key, then every later change.
+ * Streams the data of slots to their new owner as commands: first every key, then every later change.
  *
- * A slot has three phases. While it waits, its changes are ignored, because its keys will be sent with their values of
- * that time. When all its keys have been sent, its changes are sent in order. In between, a change is sent only if the target
- * is known to have all its keys (unsent-keys.ts). Otherwise all keys of its unit are sent later instead. So this needs no view of
- * one moment, no memory for old values, and works beside other snapshots.
+ * A slot passes through three phases. While it waits, its changes are ignored, because its keys will be sent with their later values. Once
+ * all its keys are sent, its changes are forwarded in order. In between, a change is forwarded only if the target is known to have all keys
+ * that it touches (unsent-keys.ts); otherwise the keys of its execution unit are sent later instead. So the stream needs no point-in-time
+ * snapshot and no memory for old values, and can run alongside snapshots.
  *
- * Large values come last in their slot. Some at a time are frozen, and sent piece by piece (large-key.ts). The changes of the slot wait
- * meanwhile. The target shows the keys to nobody until it owns the slots, so the order between slots does not matter.
+ * Large values come last in their slot. A few at a time are frozen and sent in pieces (large-key.ts), while the slot's changes wait. The
+ * target hides the keys until it owns the slots, so the order between slots does not matter.
  *
- * The walk does not list a slot's keys, and waits while a slow script is suspended. pace.ts limits its lead over the target.
+ * The scan does not list a slot's keys, and waits while a slow script is suspended. pace.ts limits its lead over the target.
  */
 import type { Database } from '../../data/keyspace/database.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
@@ -60,7 +60,7 @@ export class SlotStream implements PropagationSink {
   private interrupted: Buffer[] = [];
   /** Pieces of large values that were serialised, but not sent. They count as work of a slice. */
   private serialisedBytes = 0;
-  /** The open unit's commands and keys in the current slot. */
+  /** Whether an execution unit is open, and its commands and keys in the current slot. */
   private isUnitOpen = false;
   private unitCommands: Buffer[] = [];
   private unitKeys: string[] = [];
@@ -153,7 +153,7 @@ export class SlotStream implements PropagationSink {
     const { unitKeys, unitCommands, current } = this;
     if (unitCommands.length === 0) return;
     if (current !== null && unitKeys.some((key) => current.mayHave(key))) {
-      // All effects of the unit are in the present values. Sending it too would apply some effects twice.
+      // The keys' current values already contain all effects of the unit, so forwarding it too would apply some twice.
       for (const key of unitKeys) current.addChanged(key);
     } else {
       for (const command of unitCommands) {

@@ -7,7 +7,7 @@
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 
-/** How many large values are taken at a time, as long as that makes them fewer. */
+/** How many large values are sent as one group, as long as that shrinks the queue. */
 const SMALLEST_GROUP = 4;
 
 export class UnsentKeys {
@@ -24,7 +24,7 @@ export class UnsentKeys {
     index.beginWalk(slot);
   }
 
-  /** True for every key during the walk, because nothing records which keys it has passed. */
+  /** Whether a key may still be unsent. True for every key during the scan, because nothing records which keys it has passed. */
   mayHave(key: string): boolean {
     return this.isWalking || this.changed.has(key) || this.large.has(key);
   }
@@ -45,7 +45,10 @@ export class UnsentKeys {
     return this.changed.take();
   }
 
-  /** Some of the large keys. If changes bring them back as fast as they are taken, the groups grow, so that the slot ends. */
+  /**
+   * Removes and returns the next group of large keys. If changes requeue them as fast as they are sent, the groups grow, so that the slot
+   * finishes.
+   */
   takeLarge(): string[] {
     const { large } = this;
     if (large.size >= this.largeBeforeLastGroup) this.groupSize *= 2;
@@ -56,7 +59,7 @@ export class UnsentKeys {
 
 /** A queue that has each key at most once. */
 class KeyQueue extends BytesSet {
-  /** One iterator for all keys, because a new one would first pass the places of those that were taken. */
+  /** One iterator is reused, because a new one would first have to skip all deleted entries. */
   private readonly front: Iterator<string, void> = this[Symbol.iterator]();
 
   take(): string | null {

@@ -1,11 +1,11 @@
 /**
- * The moment for which clients wait at the end of a migration. First only writers wait, while the target gets the last
- * changes. When the slots are granted, readers wait too, because the target may serve the slots before this node knows it.
+ * The pause of clients at the end of a slot migration. First only writers wait, while the target receives the last changes. Once the slots
+ * are granted readers wait too, because the target may serve the slots before this node knows it.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The pause is ended by its owner. This limit only protects against errors. */
+/** A safety limit against bugs. Normally the migration ends the pause itself. */
 const LIMIT_MS = 30_000;
 
 export class WritePause {
@@ -16,7 +16,7 @@ export class WritePause {
 
   constructor(private readonly server: Server) {}
 
-  /** Since when writers have been waiting; 0: they do not wait. */
+  /** How long writers have been waiting; 0 if they are not paused. */
   get elapsedMs(): number {
     return this.beganMs === null ? 0 : this.server.steadyClock.nowMs() - this.beganMs;
   }

@@ -27,16 +27,16 @@ export class ClusterView {
     if (this.importingFrom.has(slot)) this.givenAway.delete(slot);
     this.changedMoves.add(slot);
   });
-  /** Slots whose moves have another state than the one that was recorded for the replicas. */
+  /** Slots whose migration state has changed since it was last recorded for the replicas. */
   readonly changedMoves = new SlotSet();
   /**
-   * Slots that went from this node's shard to another one, and are not being imported again. Keys of them are outdated. A
-   * master may find such keys in an old snapshot or log, and a replica may have missed their deletion.
+   * Slots that have moved from this node's shard to another, and are not being imported again. Their keys are outdated: a master may find
+   * them in an old snapshot or AOF, and a replica may have missed their deletion.
    */
   readonly givenAway = new SlotSet();
   /**
-   * Slots of this master that another one may have taken, while nobody can tell. Neither of them may serve the slots twice,
-   * so this one does not. Null: there are none.
+   * Slots that this master has granted without learning whether the target took them. It does not serve them, so that two nodes never do.
+   * Null if there are none.
    */
   slotsInDoubt: SlotSet | null = null;
   /** Slots that their owners no longer claim. Any master may claim them, and UPDATE messages leave them out. */
@@ -54,7 +54,9 @@ export class ClusterView {
    * and has not synchronised with it yet. Null: the dataset is from the node's own shard.
    */
   datasetShardId: string | null = null;
-  /** This node's shard elects by itself, and its slots are part of its replicated data (shard-elections/). */
+  /**
+   * Whether this node's shard elects its master without the other masters, and keeps its slots in its replicated data (shard-elections/).
+   */
   electsInShard = false;
   /** This master has paused writes for a manual failover, so that its offset does not change. */
   isPausedForFailover = false;
@@ -62,12 +64,12 @@ export class ClusterView {
   size = 0;
   /** How often this node has been given slots. */
   gainCount = 0;
-  /** The config epoch with which this process has last taken a slot at the end of a move. */
+  /** For each slot that this process has acquired in a move, its config epoch at that time. */
   readonly takenAtEpoch = new Map<Slot, Epoch>();
 
   /** `tls-cluster`: the bus speaks TLS, and the `port` of a node is its TLS port. */
   isBusTls = false;
-  /** `tls-replication` */
+  /** `tls-replication`: replicas connect to the TLS port. */
   isReplicationTls = false;
 
   private serving = false;

@@ -1,8 +1,8 @@
-/** A node's flags as words (CLUSTER NODES, nodes.conf) and as bits (headers, gossip). */
+/** A node's flags as names (CLUSTER NODES, nodes.conf) and as bits (headers, gossip). */
 import { NodeFlag } from '../bus/message.js';
 import type { KnownNode } from './node.js';
 
-/** In the order of the words in a node's line. `word` is null for flags that exist only as bits. */
+/** The flags in the order of a CLUSTER NODES line. `name` is null for flags that exist only as bits. */
 const FLAGS: readonly {
   readonly word: string | null;
   readonly bit: number;
@@ -25,7 +25,7 @@ function hasRole({ membership, role }: KnownNode, wanted: KnownNode['role']): bo
   return membership === 'member' && role === wanted;
 }
 
-/** Comma-separated. */
+/** The node's flags as a comma-separated list. */
 export function flagWords(node: KnownNode, isMyself: boolean): string {
   const words = FLAGS.filter(({ word, isSet }) => word !== null && isSet(node, isMyself));
   return words.length === 0 ? 'noflags' : words.map(({ word }) => word).join(',');

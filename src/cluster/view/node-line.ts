@@ -11,8 +11,8 @@ import type { KnownNode } from './node.js';
 import { clientPort } from './ports.js';
 
 /**
- * The line without its line feed.
- * @param notes text after the address: empty, or it begins with a comma
+ * Formats the line, without its line feed.
+ * @param auxFields the text after the address: empty, or beginning with a comma
  * @param isTls whether the line has the TLS port
  */
 export function nodeLine(node: KnownNode, view: ClusterView, notes: string, isTls: boolean): string {

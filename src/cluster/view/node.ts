@@ -28,7 +28,7 @@ export interface ReplicaReport {
 export class KnownNode {
   /** Random during the handshake, then the node's own. */
   id: NodeId;
-  /** The same for a master and its replicas. */
+  /** The id of the shard, which a master and its replicas share. */
   shardId: string;
   membership: MembershipState = 'member';
   /** The next connection opens with MEET instead of PING. */
@@ -43,25 +43,25 @@ export class KnownNode {
   master: KnownNode | null = null;
   readonly replicas = new Set<KnownNode>();
   health: HealthState = 'alive';
-  /** The address is unknown, or another node answered there. */
+  /** The node's address is unknown, or a different node has responded there. */
   hasNoAddress = false;
-  /** When another node last answered there. */
+  /** When a different node last responded at this node's address. */
   displacedAtMs = 0;
-  /** A new node without slots has answered in its place, so its machine has lost its disk. */
+  /** A new node without slots has responded in this node's place, so this node's machine has lost its disk. */
   isReplaced = false;
   /** A replica of another master may move to this master (flag MIGRATE_TO). */
   acceptsMigration = false;
   /** `cluster-replica-no-failover` of that node. */
   neverFailsOver = false;
-  /** Its `availability-zone` is its `cluster-preferred-zone`. */
+  /** Whether the node's `availability-zone` is its `cluster-preferred-zone`. */
   isInPreferredZone = false;
-  /** Its `durable-handicap`. */
+  /** The node's `durable-handicap`. */
   handicap = 0;
-  /** From its last message; null before the first one. */
+  /** The node's support for shard elections according to its last message; null before the first one. */
   shardElections: ShardElections | null = null;
-  /** Since when it has said that its disk does not take writes; 0: it does. */
+  /** Since when the node has reported that it cannot write; 0 if it can. */
   unwritableSinceMs = 0;
-  /** Its last message said that it waits for a replica to take over. */
+  /** The node's last message said that it has paused writes for a replica to take over. */
   isPausedForFailover = false;
 
   /** The address for clients and for the bus. `host` is a numeric address; empty: not known yet. */
@@ -76,18 +76,21 @@ export class KnownNode {
   readonly unknownFields: string[] = [];
   /** `cluster-announce-human-nodename` of that node; empty: none. */
   humanName = '';
-  /** `cluster-announce-client-ipv4` and its kin of a Valkey node. They come with each of its pings, and are not saved. */
+  /**
+   * The client addresses that a Valkey node announces (`cluster-announce-client-ipv4` and related directives). They come with each of its
+   * PINGs, and are not saved.
+   */
   forClients: Readonly<ClientAddress> | null = null;
 
   /** The slots of a master. Only ClusterView changes them, together with the owners. */
   readonly slots = new SlotSet();
-  /** The bitmap of the slots in its last message. */
+  /** The bitmap of the slots that the node claimed in its last message. */
   readonly lastClaims = new SlotSet().bitmap;
   /** The configuration epoch of a master. See {@link effectiveConfigEpoch} for replicas. */
   configEpoch: Epoch = NO_EPOCH;
   /** The replication offset in the node's last message. */
   replicationOffset = 0;
-  /** Null after the node's first PING, PONG or MEET as a master. */
+  /** The node's last message as a replica. Null after its first PING, PONG or MEET as a master. */
   lastReplicaReport: ReplicaReport | null = null;
 
   /** This node's connection to the node exists or is being opened. The bus maintains it. */
@@ -120,7 +123,7 @@ export class KnownNode {
     return this.role === 'master';
   }
 
-  /** A member with an address that has not failed. */
+  /** Whether the node is a member, has an address, and is not marked as FAIL. */
   get isUsable(): boolean {
     return this.membership === 'member' && this.health !== 'failed' && !this.hasNoAddress;
   }

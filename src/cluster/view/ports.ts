@@ -5,7 +5,7 @@
 import type { ClusterView } from './cluster-view.js';
 import type { KnownNode } from './node.js';
 
-/** The port for a client that uses TLS, or does not. 0: the node has none. */
+/** A node's TLS or plain client port; 0 if it has none. */
 export function clientPort(node: KnownNode, view: ClusterView, isTls: boolean): number {
   return isTls === view.isBusTls ? node.port : node.secondaryPort;
 }
@@ -15,7 +15,7 @@ export function replicationPortOf(node: KnownNode, view: ClusterView): number {
   return clientPort(node, view, view.isReplicationTls);
 }
 
-/** `tls-cluster` has changed: the two ports of each node change places. */
+/** Swaps the two ports of each node when `tls-cluster` changes. */
 export function setBusTls(view: ClusterView, isBusTls: boolean): void {
   if (view.isBusTls === isBusTls) return;
   view.isBusTls = isBusTls;

@@ -20,7 +20,7 @@ export class SlotPeers extends Map<Slot, KnownNode> {
     return wasOpen;
   }
 
-  /** Divides those of the slots that are open by their peers. */
+  /** Groups the given slots that are open by their peer. */
   byPeer(slots: SlotSet): Map<KnownNode, SlotSet> {
     const shares = new Map<KnownNode, SlotSet>();
     for (const [slot, peer] of this) {

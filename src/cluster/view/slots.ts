@@ -47,7 +47,7 @@ export class SlotSet {
   constructor(bitmap?: Uint8Array) {
     if (bitmap === undefined) return;
     this.bitmap.set(bitmap.subarray(0, SLOT_BITMAP_BYTES));
-    // This changes no slot, and counts them.
+    // A no-op operation that recounts the slots.
     this.combine(this, 'and');
   }
 
@@ -179,7 +179,7 @@ export class SlotSet {
     return ranges;
   }
 
-  /** The next slot from `start` on that is a member, or that is none; SLOT_COUNT: there is no such slot. */
+  /** The first slot from `start` on whose membership in the set equals `isMember`; SLOT_COUNT if there is none. */
   private seek(start: number, isMember: boolean): number {
     const { words } = this;
     const skipped = isMember ? 0 : FULL;

@@ -27,7 +27,7 @@ export const workspace: Buffer = compiled === null ? memory : withView(Buffer.fr
 export const payloadRoom = withView(workspace.subarray(PAYLOAD, PAYLOAD + LONGEST_STRING));
 const view = viewOf(workspace);
 
-/** The position of some bytes in the workspace. Bytes that lie elsewhere are copied, and stay until the next call. */
+/** The position of some bytes in the workspace. Bytes from elsewhere are copied in, and stay there until the next call. */
 export function staged(bytes: Buffer, start: number, length: number): number {
   if (bytes === workspace) return start;
   if (bytes === payloadRoom) return PAYLOAD + start;

@@ -1,6 +1,6 @@
 /**
- * Adds the small keys of a snapshot to a database. Each gets its record at once, and its place in the index together with the
- * following ones, so that the processor waits for the memory of all of them at once.
+ * Adds the small keys of a snapshot to a database. Each key gets its record immediately, but is added to the index in a batch with the
+ * following keys, so that their cache misses overlap.
  */
 import { copyBytes } from '../../base/resp/byte-ranges.js';
 import type { Database } from './database.js';
@@ -9,7 +9,7 @@ import { HAS_EXTENSION, type Value } from './value.js';
 
 const KEYS_AT_ONCE = 64;
 
-/** A key that the database had already. `place` is the argument of {@link BulkInsertion.add}. */
+/** Reports a key that the database already had. `origin` is the argument of {@link BulkInsertion.add}. */
 export type OnDuplicate = (key: string, place: number) => void;
 
 export class BulkInsertion {
@@ -24,7 +24,7 @@ export class BulkInsertion {
     private readonly onDuplicate: OnDuplicate,
   ) {}
 
-  /** Whether the value lies in its record, and in no further list of the table. */
+  /** Whether a value qualifies: it is stored inline in its record, and is in no other list of the table. */
   static takes({ large, length, variant }: Value): boolean {
     return large === null && length <= LONGEST_INLINE_BYTES && (variant & HAS_EXTENSION) === 0;
   }

@@ -7,11 +7,11 @@ import type { Keyspace } from './keyspace.js';
 import { KeyTable } from './store/key-table.js';
 
 const KEYS_AT_ONCE = 64;
-/** Active expiry returns after this time to a key that is being moved. */
+/** Active expiry retries a key that is being migrated after this time. */
 export const MOVE_WAIT_MS = 100;
 
 export class Database {
-  /** The keys. Another dataset replaces the whole table. */
+  /** The keys. Loading another dataset replaces the whole table. */
   table: KeyTable;
 
   constructor(
@@ -71,7 +71,7 @@ export class Database {
     for (let left = count; left > 0; left -= found.length) {
       found.length = 0;
       next = table.index.scan(next, Math.min(left, KEYS_AT_ONCE), found);
-      // The processor waits for all records at once.
+      // Prefetches all records, so that their cache misses overlap.
       for (const address of found) table.records.touch(address);
       for (const address of found) visit(entry.locateRecord(table, address));
       if (next === 0) break;
@@ -101,8 +101,8 @@ export class Database {
   }
 
   /**
-   * A part of active expiry, on a master whose writes are not paused. A step is an expired key, or a look at a group of keys.
-   * @returns the number of steps; less than `mostSteps` if no expired key is left
+   * Runs a slice of active expiry, on a master whose writes are not paused. A step is one expired key, or one check of a group of keys.
+   * @returns the number of steps; less than `maxSteps` if no expired key is left
    */
   expireDue(mostSteps: number): number {
     const { table } = this;
@@ -116,7 +116,7 @@ export class Database {
       entry ??= new Entry(this);
       for (const address of due) {
         entry.locateRecord(table, address);
-        // A key that is being moved expires at one end only.
+        // A key that is being migrated must expire on only one of the two nodes.
         if (hiddenSlots?.has(table.records.slot(address)) === true || hooks.isMoving(entry))
           table.expiring.lookAgain(address, nowMs + MOVE_WAIT_MS);
         else entry.expire();
@@ -133,7 +133,7 @@ export class Database {
     return size;
   }
 
-  /** After a flush, a SWAPDB or the loading of another dataset. */
+  /** Replaces the table after a flush, a SWAPDB or the loading of another dataset. */
   replaceTable(table: KeyTable): void {
     const before = this.table;
     this.table = table;

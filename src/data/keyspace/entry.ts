@@ -22,18 +22,18 @@ import { LongBytes } from './store/long-bytes.js';
 import { LONGEST_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
 import { HAS_EXTENSION, TypeCode, Value } from './value.js';
 
-/** A value does not move to a smaller record for less than this. */
+/** A value moves to a smaller record only if that saves at least this many bytes. */
 const ROOM_TO_KEEP_BYTES = 48;
 const LOW_MARKS = (1 << Shift.Access) - 1;
 const EXTENSION_MARK = HAS_EXTENSION << Shift.Variant;
 
-/** For keys that are given as text. The usual scratch buffer may hold an element while the key is created. */
+/** A scratch buffer for keys that are given as text. The usual scratch buffer may hold an element while the key is created. */
 const keyScratch = allocateBytes(1024);
 
 export class Entry extends Value {
   readonly keyspace: Keyspace;
   table: KeyTable;
-  /** The address of the record; 0 if there is none, or if the key has expired and is hidden. */
+  /** The address of the key's record; 0 if there is none, or if the key has expired and is hidden. */
   private address = 0;
   /** The address of the record of a hidden key. */
   private hiddenAddress = 0;
@@ -41,7 +41,7 @@ export class Entry extends Value {
   /** See {@link expectBytes}. */
   private expectedBytes = 0;
   private keyHash = 0;
-  /** The key is this range, unless it was given as text. For an entry of a scan it lies in the record, and has no hash yet. */
+  /** The key's bytes, unless it was given as text. For an entry of a scan they lie in the record, and have no hash yet. */
   keyBytes = NO_BYTES;
   keyStart = 0;
   keyLength = 0;
@@ -91,7 +91,7 @@ export class Entry extends Value {
     return this.locateRecord(other.table, other.address);
   }
 
-  /** Lets go of the key and the value, so that a reused entry keeps nothing in memory. */
+  /** Drops the references to the key and the value, so that a reused entry keeps nothing in memory. */
   clear(): void {
     this.table = this.database.table;
     this.keyBytes = NO_BYTES;
@@ -103,12 +103,12 @@ export class Entry extends Value {
     return (this.keyText ??= sliceBytes(this.keyBytes, this.keyStart, this.keyLength));
   }
 
-  /** {@link keyBytes} has the key. */
+  /** Whether {@link keyBytes} holds the key. */
   get hasKeyRange(): boolean {
     return this.keyText === null;
   }
 
-  /** The key must exist. */
+  /** Adds the key, which must exist, to a list. */
   addTo(list: KeyList): void {
     list.add(this.address);
   }
@@ -175,7 +175,7 @@ export class Entry extends Value {
     return this;
   }
 
-  /** Also counts a hit or a miss (TTL, TYPE, EXISTS). */
+  /** As {@link forPeek}, and also counts a keyspace hit or miss (TTL, TYPE, EXISTS). */
   forInspection(): this {
     if (this.forPeek().address !== 0) this.keyspace.hits++;
     else {
@@ -185,7 +185,7 @@ export class Entry extends Value {
     return this;
   }
 
-  /** Also marks the access. */
+  /** As {@link forInspection}, and also records the access for eviction. */
   forRead(): this {
     if (this.forInspection().address !== 0 && this.keyspace.marksAccess) this.markAccess();
     return this;
@@ -205,7 +205,7 @@ export class Entry extends Value {
     return this;
   }
 
-  /** Prepares the removal of expired parts of the value. That is no access. */
+  /** Prepares the removal of expired parts of the value. It does not count as an access. */
   forExpiry(): void {
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
     this.makeWritable(this.type);
@@ -218,12 +218,12 @@ export class Entry extends Value {
     else if (this.long !== null) this.resize(this.length, this.length);
   }
 
-  /** Announces the length that the value of a missing key will reach, so that its record does not move for each element. */
+  /** Announces the length that the value of a missing key will reach, so that its record need not move for each added element. */
   expectBytes(length: number): void {
     this.expectedBytes = Math.min(length, LONGEST_INLINE_BYTES);
   }
 
-  /** Gives back the room that {@link expectBytes} has taken in vain, for example because elements were repeated. */
+  /** Releases the space that {@link expectBytes} reserved but that was not needed, for example because elements were duplicates. */
   trim(): void {
     if (this.length < this.expectedBytes && this.exists) this.moveValue(this.expires);
     this.expectedBytes = 0;
@@ -240,7 +240,7 @@ export class Entry extends Value {
     }
   }
 
-  /** As {@link reset} with another expire time. It moves the record at most once. */
+  /** As {@link reset}, with a new expire time. It moves the record at most once. */
   resetExpiring(type: TypeCode, length: number, expiresAtMs: number | null): void {
     const expires = expiresAtMs !== null;
     if (this.address !== 0 && this.type !== TypeCode.String) this.reportRemoval();
@@ -253,7 +253,9 @@ export class Entry extends Value {
     this.setExpiry(expiresAtMs);
   }
 
-  /** Replaces the value by a string that stays in its buffer. Returns false, and changes nothing, if the string is better copied. */
+  /**
+   * Replaces the value with a string that stays in its shared buffer. Returns false, and changes nothing, if the string is better copied.
+   */
   adoptString(shared: SharedBuffer, start: number, length: number, expiresAtMs: number | null): boolean {
     const long = length > LONGEST_INLINE_BYTES ? LongBytes.adopt(shared, start, length) : null;
     if (long === null) return false;
@@ -262,7 +264,7 @@ export class Entry extends Value {
     return true;
   }
 
-  /** Replaces the value and the expire time; see {@link take}. */
+  /** Replaces the value and the expire time; see {@link moveFrom}. */
   replace(source: Value, expiresAtMs: number | null = null): void {
     this.resetExpiring(source.type, inlineBytesOf(source), expiresAtMs);
     this.take(source);
@@ -270,7 +272,7 @@ export class Entry extends Value {
 
   /** As {@link replace}, but to all observers the key is removed and created again. */
   renew(source: Value, expiresAtMs: number | null): void {
-    // The lists of a slot and of extended keys treat a new key differently.
+    // The per-slot list and the list of extended keys treat a new key differently, so the old one is removed first.
     if (this.exists && (this.table.slots !== null || (this.variant & HAS_EXTENSION) !== 0)) this.remove();
     if (!this.exists) return this.replace(source, expiresAtMs);
     this.keyspace.hooks.beforeRemoval?.(this);
@@ -280,12 +282,12 @@ export class Entry extends Value {
     this.notify(NEW_KEY);
   }
 
-  /** A value that another key can take while this key keeps its own. Taking leaves the bytes of a record alone. */
+  /** Returns a value that can be moved into another key while this key keeps its own. A move does not alter bytes that lie in a record. */
   copyToTake(): Value {
     return this.outside === null ? this : this.copy();
   }
 
-  /** Stores a value of a snapshot. That is no change, so nobody is told of it. */
+  /** Stores a value from a snapshot. Loading is not a change, so nothing is notified. */
   load(source: Value, expiresAtMs: number | null, access: number): void {
     if (this.exists) this.remove();
     this.length = inlineBytesOf(source);
@@ -320,7 +322,8 @@ export class Entry extends Value {
 
   /** Called when the key or a part of its value has got an expire time. */
   noteLocalExpiry(atMs: number): void {
-    // The mode `hide` applies to the clients of a replica. The master deletes the keys that its stream sets.
+    // The mode `hide` applies to the clients of a replica. Keys whose expire time came from the replication stream are deleted by the
+    // master.
     const { onLocalExpiry, expiryMode } = this.keyspace;
     if (onLocalExpiry !== null && expiryMode === 'hide') onLocalExpiry(this.database, this.key, atMs);
   }
@@ -354,7 +357,7 @@ export class Entry extends Value {
 
   /**
    * Reports a change to notifications, WATCH and tracking, and removes a collection that has lost its last element.
-   * @param changes the number for INFO's rdb_changes_since_last_save. A command that counts none is not propagated.
+   * @param changes the number to add to INFO's rdb_changes_since_last_save. A command that counts no change is not propagated.
    */
   changed(event: KeyEvent, changes = 1): void {
     this.keyspace.dirty += changes;
@@ -366,20 +369,20 @@ export class Entry extends Value {
     this.touch();
   }
 
-  /** Publishes an event, and nothing else. */
+  /** Publishes a keyspace event, without reporting a change. */
   notify(event: KeyEvent): void {
     const { keyspace } = this;
     if ((keyspace.notifiedClasses & event.eventClass) !== 0) keyspace.hooks.keyEvent(this, event);
   }
 
-  /** Tells WATCH and tracking of a change, without an event and without counting it. */
+  /** Notifies WATCH and tracking of a change, without an event and without counting it. */
   touch(): void {
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash) || hooks.observesRange(this))
       hooks.keyTouched(this.database, this.key);
   }
 
-  /** Reports that the key may serve clients that are blocked on it. A new key does so by itself. */
+  /** Signals that the key may be ready for clients that are blocked on it. A new key is signalled automatically. */
   ready(): void {
     const { observed, hooks } = this.keyspace;
     if (observed.mayInclude(this.hash)) hooks.keyReady(this.database, this.key);
@@ -449,7 +452,7 @@ export class Entry extends Value {
     if (type !== TypeCode.None) table.extendedKeys(type).add(hash, address);
   }
 
-  /** Whether the record has room for so many bytes, and not much more if they shrink. */
+  /** Whether the record has room for `length` bytes, and not much more than that if the value shrinks. */
   private fits(length: number, oldLength: number): boolean {
     const { address } = this;
     const neededBytes = this.start + length - (wordAt(address) << 2);
@@ -490,7 +493,7 @@ export class Entry extends Value {
     return address;
   }
 
-  /** {@link resize} for bytes that are too long for the record, before or afterwards. */
+  /** {@link resize} for a value that is too long for the record, before or after the change. */
   private resizeOutside(length: number, keptBytes: number): void {
     const { long, bytes, start, count } = this;
     if (long === null) {
@@ -524,13 +527,13 @@ export class Entry extends Value {
     this.snapshotNumber = snapshotNumber;
   }
 
-  /** Everything that moves or removes the record needs the hash first. */
+  /** The hash of the key, which everything that moves or removes the record needs first. */
   get hash(): number {
     if (this.isKeyInRecord) this.keepKey();
     return this.keyHash;
   }
 
-  /** Makes the key independent of the record. */
+  /** Copies the key out of the record, so that it survives a move or removal of the record. */
   private keepKey(): void {
     this.keyText = this.key;
     this.keyHash = this.table.hashOfBytes(this.keyBytes, this.keyStart, this.keyStart + this.keyLength);

@@ -1,4 +1,4 @@
-/** The events of keyspace notifications. Each group of commands defines its own ones as constants. */
+/** The events of keyspace notifications. Each group of commands defines its own events as constants. */
 import { KeyspaceEvents } from '../../base/config/keyspace-events.js';
 
 export interface KeyEvent {

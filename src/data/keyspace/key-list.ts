@@ -1,11 +1,11 @@
-/** The keys of a reply, by the addresses of their records. These must stay where they are until the list is written. */
+/** The keys of a reply, as the addresses of their records. The records must not move until the list is written. */
 import type { ReplySink } from '../../base/resp/reply-sink.js';
 import type { KeyTable } from './store/key-table.js';
 import { Word } from './store/records.js';
 
 /** V8 keeps a typed array of up to 64 bytes on its heap, where it is cheap. */
 const FIRST_LENGTH = 16;
-/** The system provides only the pages that are used, so large steps save copies and cost no memory. */
+/** The system backs only the pages that are used, so large growth steps save copies and cost no memory. */
 const GROWTH_FACTOR = 16;
 const KEYS_AT_ONCE = 32;
 
@@ -33,7 +33,7 @@ export class KeyList {
   private writeSome(reply: ReplySink, from: number, to: number): void {
     const { addresses } = this;
     const { records } = this.table;
-    // The processor waits for all records at once.
+    // Prefetches all records, so that their cache misses overlap.
     for (let i = from; i < to; i++) records.touch(addresses[i]);
     for (let i = from; i < to; i++) {
       const address = addresses[i];

@@ -22,7 +22,7 @@ export interface KeyspaceHooks {
   /** Called for the events of {@link Keyspace.notifiedClasses}. */
   keyEvent(entry: Entry, event: KeyEvent): void;
   tableReplaced(database: Database, before: KeyTable): void;
-  /** For the simulator, which needs the value of a key that leaves. */
+  /** For the simulator, which needs the value of a key that is about to be removed. */
   beforeRemoval?: (entry: Entry) => void;
   /** The key was deleted, expired or renamed, or its collection was replaced. */
   keyRemoved(database: Database, key: string): void;
@@ -32,7 +32,7 @@ export interface KeyspaceHooks {
   keyExpired(database: Database, key: string): void;
   /** A field of a hash has expired and is about to be removed. The server propagates the deletion. */
   fieldExpired(entry: Entry, field: Buffer, start: number, end: number): void;
-  /** Whether another node may have the key too, because of a move. It then expires only by a command that names it. */
+  /** Whether another node may have the key too, because it is being migrated. The key then expires only through a command that names it. */
   isMoving(entry: Entry): boolean;
 }
 
@@ -63,9 +63,9 @@ export class Keyspace {
   readonly databases: Database[] = [];
   /** The keys of each slot; null outside of cluster mode, where no memory is spent on it. */
   readonly slotIndex: SlotIndex | null = null;
-  /** The slots that this cluster node is importing as a whole; null: there are none. */
+  /** The slots that this cluster node is importing atomically; null if there are none. */
   hiddenSlots: HiddenSlots | null = null;
-  /** By name: Vedette's own fields of the snapshot that was loaded last, until their owners have taken them. */
+  /** Vedette's own auxiliary fields of the last loaded snapshot, by name, until their owners have consumed them. */
   loadedFields = new Map<string, string>();
   readonly observed: ObservedKeys;
   hooks: KeyspaceHooks = SILENT_HOOKS;
@@ -106,7 +106,7 @@ export class Keyspace {
   snapshot: SnapshotObserver | null = null;
   snapshotNumber = 0;
 
-  /** The entries that commands use again and again, and the number of those that the running one has. */
+  /** The pool of entries that commands reuse, and the number of those that the running command holds. */
   private readonly entries: Entry[] = [];
   private usedEntries = 0;
   private readonly discarded: KeyTable[] = [];
@@ -132,12 +132,15 @@ export class Keyspace {
       : new Entry(this.databases[0]);
   }
 
-  /** Ends the entries of {@link Database.at}. Dispatch calls it before each command, and loops over many keys in each round. */
+  /**
+   * Invalidates the entries of {@link Database.at} and returns them to the pool. Dispatch calls it before each command, and loops over many
+   * keys call it in each iteration.
+   */
   reuseEntries(): void {
     this.usedEntries = 0;
   }
 
-  /** Lets go of all that the reused entries refer to. It must not be called while a command runs. */
+  /** Drops all references that the pooled entries hold. It must not be called while a command runs. */
   clearEntries(): void {
     for (const entry of this.entries) {
       entry.clear();
@@ -190,7 +193,7 @@ export class Keyspace {
     if (!this.usedDatabases.includes(database)) this.usedDatabases.push(database);
   }
 
-  /** Numbers repeat, because a record has 31 bits for them. That is safe, because each snapshot renumbers all records. */
+  /** Snapshot numbers wrap around, because a record has 31 bits for them. That is safe, because each snapshot renumbers all records. */
   nextSnapshotNumber(): number {
     return (this.snapshotNumber = (this.snapshotNumber % MAX_SNAPSHOT_NUMBER) + 1);
   }

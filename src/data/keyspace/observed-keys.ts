@@ -1,6 +1,6 @@
 /**
- * The keys that somebody watches, waits for, tracks or holds, in any database. They are known by their hashes, so a command
- * learns without a string that nobody observes its key. Keys that do not exist can be observed too.
+ * The keys that a client watches, blocks on or tracks, or that are held, in any database. They are stored by hash, so a command learns
+ * without building a string that nobody observes its key. Keys that do not exist can be observed too.
  */
 import { HashIndex } from './store/hash-index.js';
 import { hashKey, type HashSeed } from './store/key-hash.js';
@@ -12,7 +12,7 @@ export class ObservedKeys {
 
   constructor(private readonly hashSeed: HashSeed) {}
 
-  /** Each call needs its own call of {@link remove}. */
+  /** Each call must be matched by a call of {@link remove}. */
   add(key: string, hash = hashKey(key, this.hashSeed)): void {
     const mark = markOf(hash);
     this.index.insert(mark, mark);
@@ -35,7 +35,7 @@ export class ObservedKeys {
   }
 }
 
-/** Serves as the hash and as the reference, which must not be 0. */
+/** A nonzero form of the hash, which serves as both the hash and the reference in the index. */
 function markOf(hash: number): number {
   return hash | 1;
 }

@@ -1,6 +1,6 @@
 /**
- * The keys of each hash slot in cluster mode (`Keyspace.slotIndex` is null otherwise). It always reads the present
- * table of database 0, the only database in cluster mode.
+ * The keys of each hash slot in cluster mode (`Keyspace.slotIndex` is null otherwise). It always reads the current table of database 0, the
+ * only database in cluster mode.
  */
 import type { Database } from './database.js';
 import type { SlotLists } from './store/slot-lists.js';

@@ -1,6 +1,6 @@
 /**
- * Finds the keys of one slot in steps. A small slot takes one step. A large one is cut by the hashes of its keys, so a position stays valid
- * however the table changes, but only in this process.
+ * Scans the keys of one hash slot in steps. A small slot takes one step. A large one is divided by the hashes of its keys, so a position
+ * stays valid however the table changes, but only within this process.
  */
 import type { SlotLists } from './store/slot-lists.js';
 import type { KeyTable } from './store/key-table.js';
@@ -8,15 +8,15 @@ import type { KeyTable } from './store/key-table.js';
 /** A position stands for the upper bits of a hash. */
 export const POSITION_COUNT = 2 ** 13;
 const HASHES_PER_POSITION = 2 ** 32 / POSITION_COUNT;
-/** A slot is taken whole if it has at most this many keys more than were asked for. */
+/** A slot is returned in one step if it has at most this many keys more than were requested. */
 const SLACK_KEYS = 100;
-/** A step looks at about this many keys for each that it finds, unless the slot is larger than {@link LONGEST_WALK}. */
+/** A step visits about this many keys for each key that it finds, unless the slot is larger than {@link MAX_WALK_KEYS}. */
 const MOST_LOOKS_PER_KEY = 32;
 const LONGEST_WALK = 131_072;
 const KEYS_AT_ONCE = 256;
 
 /**
- * @param stride a power of two. The step is so many times as large, and ends at a multiple of it.
+ * @param stride a power of two. The step is that many times as large, and ends at a multiple of it.
  * @param found receives the addresses of the keys
  * @returns the next position; {@link POSITION_COUNT} at the end of the slot
  */
@@ -33,7 +33,7 @@ export function walkSlot(
     lists.forEachIn(slot, (address) => found.push(address));
     return POSITION_COUNT;
   }
-  // The steps are twice as large as they were asked for, so that all attempts at a slot together need the usual calls.
+  // The steps are twice as large as requested, so that all attempts at a slot together need only the usual number of calls.
   const isSparse = table.size > MOST_LOOKS_PER_KEY * size && size <= LONGEST_WALK;
   const wanted = Math.max(2 * count, isSparse ? size / MOST_LOOKS_PER_KEY : 0);
   const to = Math.min(POSITION_COUNT, from + stride * Math.ceil((POSITION_COUNT * wanted) / size));

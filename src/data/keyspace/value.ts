@@ -21,21 +21,21 @@ export const enum TypeCode {
   Stream,
 }
 
-/** The bit of a variant that says that the value has an extension of the RDB format. A table lists the keys of such values. */
+/** The bit of a variant that marks a value that needs an extension of the RDB format. A table lists the keys of such values. */
 export const HAS_EXTENSION = 4;
 
 export abstract class Value {
   type = TypeCode.None;
   /** {@link HAS_EXTENSION}, and two bits that the type defines, for example for its encoding. */
   variant = 0;
-  /** The bytes and their count of elements. Each change may move them, so read these fields again after it. */
+  /** The bytes of the value and their count of elements. Each change may move them, so read these fields again afterwards. */
   bytes = NO_BYTES;
   start = 0;
   length = 0;
   count = 0;
   /** The large form. The value then has no bytes. */
   large: LargeValue | null = null;
-  /** The handles of this object by type, made at their first use. */
+  /** The type-specific handles of this object, created on first use. */
   handles: unknown[] | null = null;
   /** The owner of the bytes, unless they lie in a record. */
   protected long: LongBytes | null = null;
@@ -62,10 +62,10 @@ export abstract class Value {
   }
 
   /**
-   * Replaces some bytes by room for others, which the caller writes.
-   * @param at the distance from {@link start}
+   * Replaces some bytes with space for others, which the caller writes.
+   * @param at the offset from {@link start}
    * @param addedElements the change of {@link count}
-   * @returns the position of the room in {@link bytes}
+   * @returns the position of the space in {@link bytes}
    */
   splice(at: number, removedBytes: number, insertedBytes: number, addedElements: number): number {
     const oldLength = this.length;
@@ -81,7 +81,7 @@ export abstract class Value {
     return this.start + at;
   }
 
-  /** The memory that growth to a length takes. While long bytes move, both places count. */
+  /** The memory needed to grow to a length. While a long value is being moved, both its old and its new block count. */
   bytesToResize(length: number): number {
     const { long } = this;
     return long === null || long.keepsBlock(length, this.length) ? length - this.length : length;
@@ -90,24 +90,24 @@ export abstract class Value {
   /** Gives the bytes another length, and stores {@link count} and {@link variant}. The first `keptBytes` stay. */
   abstract resize(length: number, keptBytes: number): void;
 
-  /** Replaces the bytes, or the large form so far, which is freed. */
+  /** Replaces the content with a large form. The previous bytes or large form are freed. */
   abstract setLarge(large: LargeValue): void;
 
   setVariant(variant: number): void {
     this.variant = variant;
   }
 
-  /** Parts of the value with an expire time up to this one have expired. Those of a value without a key never have. */
+  /** Parts of the value with an expire time up to this one have expired. Parts of a value without a key never expire. */
   get expiredUpToMs(): number {
     return -1;
   }
 
-  /** Tells active expiry the earliest expire time of the value's parts. The value has HAS_EXTENSION, or gets it next. */
+  /** Reports the earliest expire time of the value's parts to active expiry. The value has HAS_EXTENSION, or gets it next. */
   scheduleExpiry(_atMs: number): void {
-    // Active expiry looks at a value as soon as a key takes it.
+    // Nothing to do, because active expiry visits a value as soon as it is stored under a key.
   }
 
-  /** Replaces the whole value by room for bytes, which the caller writes. This also ends the large form. */
+  /** Replaces the whole value with space for bytes, which the caller writes. This also ends the large form. */
   reset(type: TypeCode, variant: number, length: number, count: number): void {
     if (this.large !== null) freeValue(this.giveUpOutside());
     this.type = type;
@@ -118,7 +118,7 @@ export abstract class Value {
 
   /**
    * Gives an empty value these bytes.
-   * @param _mayBorrow the bytes stay unchanged until the value has been taken or dropped
+   * @param _mayBorrow the bytes stay unchanged until the value has been moved or dropped
    */
   fill(source: Buffer, start: number, length: number, count: number, _mayBorrow: boolean): void {
     this.count = count;
@@ -126,7 +126,7 @@ export abstract class Value {
     copyBytes(source, start, this.bytes, this.start, length);
   }
 
-  /** Replaces the value by another one, which loses its content. Long and large values are not copied. */
+  /** Moves the content of another value into this one, and leaves the source empty. Long and large values are not copied. */
   take(source: Value): void {
     const { type, variant, length, count } = source;
     if (source.large === null && length <= LONGEST_INLINE_BYTES) {
@@ -150,19 +150,19 @@ export abstract class Value {
     return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.copy());
   }
 
-  /** The present content for the type's `encode`; see {@link LargeValue.freeze}. The caller frees it afterwards. */
+  /** The current content for the type's `encode`; see {@link LargeValue.freeze}. The caller frees it afterwards. */
   freeze(): DetachedValue {
     const { outside } = this;
     if (outside === null) return this.copy();
     return this.copyTo(new FrozenValue(this.type, this.limits), outside.freeze());
   }
 
-  /** The part that does not lie in a record. */
+  /** The part of the value that is stored outside its record. */
   protected get outside(): LargeValue | null {
     return this.large ?? this.long;
   }
 
-  /** Leaves the part outside, which must exist, to the caller. The value is empty afterwards. */
+  /** Transfers the external part, which must exist, to the caller. The value is empty afterwards. */
   protected giveUpOutside(): LargeValue {
     const outside = this.outside as LargeValue;
     this.showOutside(null);
@@ -198,7 +198,7 @@ export abstract class Value {
   }
 }
 
-/** A value that belongs to no key: one that is being loaded or computed. A key can take it. */
+/** A value that belongs to no key, because it is being loaded or computed. It can be moved into a key. */
 export class DetachedValue extends Value {
   constructor(type: TypeCode, limits: EncodingLimits) {
     super(limits);
@@ -214,7 +214,7 @@ export class DetachedValue extends Value {
     this.showOutside(large);
   }
 
-  /** A key copies a short value when it takes it, so that needs no block of its own. */
+  /** A short value is copied when it is moved into a key, so it needs no block of its own. */
   override fill(source: Buffer, start: number, length: number, count: number, mayBorrow: boolean): void {
     if (!mayBorrow || length > LONGEST_INLINE_BYTES) return super.fill(source, start, length, count, false);
     this.bytes = source;
@@ -234,7 +234,7 @@ export class DetachedValue extends Value {
     this.showOutside(this.outside);
   }
 
-  /** Gives the memory back at once, if no key has taken the value. */
+  /** Frees the memory immediately, unless the value has been moved into a key. */
   free(): void {
     if (this.outside !== null) this.giveUpOutside().free();
   }

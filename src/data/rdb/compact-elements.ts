@@ -3,13 +3,13 @@ import type { ByteRange } from '../../base/resp/byte-range.js';
 import { sliceBytes } from '../../base/resp/short-bytes.js';
 import { NoRoomToExpand } from './errors.js';
 
-/** Asked before a part of a payload takes so many bytes. */
+/** Called before a part of a payload allocates this many bytes. Returns whether the memory allows it. */
 export type ExpansionCheck = (bytes: number) => boolean;
 
-/** An element of two bytes takes this much here and in its collection. Room is asked for whenever the count has doubled. */
+/** The memory that a two-byte element needs here and in its collection. Free memory is checked whenever the count has doubled. */
 const ELEMENT_BYTES = 128;
 const SHARED_COUNT = 8192;
-/** In the place of an end. No range ends there, because each encoding begins with a header. */
+/** Stored instead of an end position to mark an integer. No range ends at 0, because each encoding begins with a header. */
 const INTEGER = 0;
 
 const sharedBounds = new Uint32Array(2 * SHARED_COUNT);
@@ -18,7 +18,7 @@ const sharedIntegers = new Float64Array(SHARED_COUNT);
 /** An element: bytes, or an integer (a bigint beyond the safe range). */
 export type PackedElement = string | number | bigint;
 
-/** All objects share their memory, so only the newest one can be read. */
+/** All instances share their memory, so only the newest one can be read. */
 export class CompactElements {
   length = 0;
   /** Two for each element: its start and its end. An integer beyond the safe range has the start of its eight bytes. */
@@ -61,7 +61,7 @@ export class CompactElements {
     return this.bounds[2 * index + 1] !== INTEGER;
   }
 
-  /** The place of a range in {@link bytes}. */
+  /** The start of a range in {@link bytes}. */
   startOf(index: number): number {
     return this.bounds[2 * index];
   }

@@ -32,7 +32,7 @@ const LAST_VERSION = 999;
 interface ExtensionFacts {
   /** Completes the sentence "The key …". */
   readonly description: string;
-  /** The oldest version of each dialect that holds the extension. */
+  /** The oldest RDB version of each dialect that can store the extension. */
   readonly since: Readonly<Partial<Record<Dialect, WritableRdbVersion>>>;
 }
 

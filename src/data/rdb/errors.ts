@@ -52,7 +52,7 @@ export function unsupported(reason: string): never {
   throw new MalformedPart('unsupported', reason);
 }
 
-/** An unknown type or opcode means damage, unless the version may have added it. */
+/** An unknown type or opcode means corruption, unless the snapshot's version may have added it. */
 export function unknownCode(byte: number, version: number): never {
   if (!isLaterVersion(version)) corrupt(`Unknown RDB encoding type ${byte}`);
   return unsupported(describeNewerCode(byte, version));

@@ -64,17 +64,17 @@ export const enum ValueTypeCode {
   Array = 28,
   /** The names of a hash's fields, and a listpack with a template's id and the values. */
   TemplateListpack = 29,
-  /** Only that listpack. */
+  /** Only the listpack with a template's id and the values. */
   TemplateListpackById = 30,
   /** The names of a hash's fields, and a string for each value. */
   TemplateStrings = 31,
-  /** A template's id, and those strings. */
+  /** A template's id, and a string for each value. */
   TemplateStringsById = 32,
   /** Byte 22 in Valkey's dialect: a hash with an expire time after each value. */
   ValkeyHashWithExpiry = 0x100 | 22,
 }
 
-/** Added to a type's byte where it does not have its meaning of Redis 8.10. */
+/** Added to a type byte in a dialect or version where it does not mean what it means in Redis 8.10. */
 export const OTHER_MEANING = 0x100;
 
 /** The first byte of a string that is not stored as a length and bytes. */

@@ -5,7 +5,7 @@ import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
 import { RdbInput } from './input.js';
 import { RdbOutput } from './output.js';
 
-/** The ids are in V8's heap, and the process ends when that is full. */
+/** A limit, because the ids are on V8's heap, and the process aborts when that is full. */
 const MOST_TEMPLATES = 4_000_000;
 const MOST_NAME_BYTES = 1024 * 1024 * 1024;
 
@@ -21,7 +21,7 @@ export class FieldNames {
     return this.missing === 0;
   }
 
-  /** Begins a list, and returns its place. */
+  /** Begins a list, and returns its offset. */
   begin(count: number): number {
     if (count === 0 || count === Infinity) corrupt('Invalid number of fields in a hash template');
     const place = this.output.length;
@@ -41,7 +41,7 @@ export class FieldNames {
     for (let i = 0; i < elements.length; i++) this.add(input, elements.range(i, name));
   }
 
-  /** An input that stands before the count of a complete list. */
+  /** Returns an input that is positioned at the count of a complete list. */
   open(place = 0): RdbInput {
     const input = new RdbInput();
     input.restart(this.output.collected, this.output.length, place);

@@ -24,13 +24,13 @@ import { expandInWorkspace, expandLzf, fitsWorkspace, LARGEST_LZF_EXPANSION } fr
 /** Thrown when more bytes are needed. It does not mean an error. */
 export const UNDERFLOW = Symbol('more bytes are needed');
 
-/** The limit of the packed form of a collection, or of a part of one. Redis begins another one at 1 GiB. */
+/** The maximum size of the packed form of a collection, or of a part of one. Redis begins another part at 1 GiB. */
 const LONGEST_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
 
 /** String values of this size or more are read piece by piece. */
 const LARGE_STRING_BYTES = 1024 * 1024;
 
-/** A longer rest of an item is not copied to the workspace and back for each chunk. */
+/** A longer remainder of an item is not copied to the workspace and back for each chunk. */
 const LONGEST_STAGED_REST_BYTES = 72 * 1024;
 
 const LARGEST_SPARE_BYTES = 2 * 1024 * 1024;
@@ -39,11 +39,11 @@ const UINT32_LIMIT = 0x1_0000_0000;
 export class RdbInput {
   /** The version of the snapshot or payload. The owner sets it when it has read the magic or the footer. */
   version: number = DEFAULT_RDB_VERSION;
-  /** Asked before a compressed string is expanded, and while a packed form of many elements is read. */
+  /** Checks the free memory before a compressed string is expanded, and while a packed form of many elements is read. */
   mayExpand: ExpansionCheck | null = null;
-  /** A loaded value is used up before anything else is read, so it may refer to bytes of the input or of a shared buffer. */
+  /** Whether a loaded value is consumed before anything else is read, so that it may refer to bytes of the input or of a shared buffer. */
   lendsBytes = false;
-  /** Those that the snapshot has defined so far. */
+  /** The hash templates that the snapshot has defined so far. */
   templates: HashTemplates | null = null;
   private window = NO_BYTES;
   private view = viewOf(NO_BYTES);
@@ -51,7 +51,7 @@ export class RdbInput {
   private end = 0;
   /** Whether the window is memory of this class, to which bytes can be appended. */
   private isOwn = false;
-  /** The last own window, unless it was very large. */
+  /** The last window that this class allocated, kept for reuse unless it was very large. */
   private spare = NO_BYTES;
   private discardedBytes = 0;
   private readonly blobRange = { bytes: NO_BYTES, start: 0, end: 0 };
@@ -207,8 +207,8 @@ export class RdbInput {
   }
 
   /**
-   * The length of a string value that is so long that it is read piece by piece, with {@link someOf}. Returns null and
-   * reads nothing for a shorter one, which {@link range} reads.
+   * The length of a string value that is so long that it is read piece by piece, with {@link readUpTo}. Returns null and reads nothing for
+   * a shorter one, which {@link range} reads.
    */
   longValueLength(): number | null {
     const mark = this.position;
@@ -219,7 +219,7 @@ export class RdbInput {
     return null;
   }
 
-  /** At least one and at most `most` of the next bytes. Valid until more bytes are appended. */
+  /** Reads at least one and at most `maxBytes` of the next bytes. The result is valid until more bytes are appended. */
   someOf(most: number): Buffer {
     if (this.availableBytes === 0) throw UNDERFLOW;
     const at = this.advance(Math.min(most, this.availableBytes));

@@ -31,7 +31,7 @@ export class ListpackBuilder {
 
   constructor(private readonly form: BackLengthForm = 'long') {}
 
-  /** The size of the listpack with its present elements. */
+  /** The size of the listpack with its current elements. */
   get sizeBytes(): number {
     return this.used + LISTPACK_OVERHEAD_BYTES - HEADER_BYTES;
   }

@@ -38,7 +38,7 @@ export function packedSizeOfBytes(bytes: Buffer, start: number, end: number): nu
   return mayBeWide ? packedSize(sliceBytes(bytes, start, length)) : packedTextSize(length);
 }
 
-/** Whether bytes that are no safe integer need the slow test for one of 64 bits. */
+/** Whether bytes that are not a safe integer need the slow test for a 64-bit integer. */
 export function mayBeWideInteger(bytes: Buffer, start: number, end: number): boolean {
   if (end - start <= SAFE_DIGITS) return false;
   for (let at = start + 1; at < end; at++) if (!isDigit(bytes[at])) return false;
@@ -61,9 +61,9 @@ export function packedIntegerSize(integer: number): number {
 }
 
 /**
- * The forms of the field behind an element that makes it possible to read a listpack backwards. They differ for an element whose
- * size fills all bits of two, three or four bytes. Redis 8.8 and Valkey 9.1 write that `short`. Older servers write it `long`,
- * with a zero byte in front. Each of them aborts on the other form, and no version number tells the form.
+ * The forms of the back-length field, which follows each element so that a listpack can be read backwards. They differ for an element whose
+ * size fills all bits of two, three or four bytes. Redis 8.8 and Valkey 9.1 write that `short`. Older servers write it `long`, with a zero
+ * byte in front. Each server aborts on the other form, and no version number identifies the form.
  */
 export type BackLengthForm = 'long' | 'short';
 

@@ -30,7 +30,7 @@ export type LzfEffort = 'thorough' | 'fast';
 
 /** A string that shrinks by less than this share is not worth the time of compressing and expanding it. */
 const LEAST_GAIN_SHIFT = 4;
-/** After so many failures in a row, one in {@link SAMPLE_INTERVAL} strings is tried. */
+/** After this many failures in a row, only one in {@link SAMPLE_INTERVAL} strings is tried. */
 const FAILURES_TO_SAMPLE = 64;
 const SAMPLE_INTERVAL = 8;
 
@@ -59,7 +59,7 @@ export class LzfCompressor {
   }
 }
 
-/** Whether {@link expandInWorkspace} has room for a string. No valid one has more than two bytes for each of its own. */
+/** Whether {@link expandInWorkspace} has room for a string. No valid compressed form is more than twice as long as the string. */
 export function fitsWorkspace(packedBytes: number, length: number): boolean {
   return length <= LONGEST_STRING && packedBytes <= 2 * LONGEST_STRING;
 }

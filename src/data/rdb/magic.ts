@@ -3,7 +3,7 @@ import { dialectOf, isReadableVersion } from './dialect.js';
 import { COMPRESSED_MAGIC, describeCompression } from './newer-formats.js';
 
 export const MAGIC_BYTES = 9;
-/** So many bytes tell a snapshot from a file of commands. */
+/** This many bytes distinguish a snapshot from a file of commands. */
 export const SIGNATURE_BYTES = 5;
 
 export function magicOf(version: number): string {

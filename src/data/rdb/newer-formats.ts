@@ -18,7 +18,7 @@ const NEWER_WRITES =
 
 interface NewerCode {
   readonly dialect: Dialect;
-  /** In earlier versions the bytes may have other meanings. */
+  /** The first RDB version in which these codes have this meaning. */
   readonly minVersion: number;
   /** Types and opcodes. */
   readonly bytes: readonly number[];

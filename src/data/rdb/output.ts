@@ -14,16 +14,16 @@ import { LzfCompressor, type LzfEffort } from './lzf.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, type WritableRdbVersion } from './format.js';
 
-/** A large value is written in steps of so much work; see {@link RdbOutput.workBytes}. */
+/** A large value is written in steps of this much work; see {@link RdbOutput.workBytes}. */
 export const STEP_BYTES = 16 * 1024;
-/** A string takes as long as so many more bytes. */
+/** The fixed cost of writing a string, expressed in bytes of work. */
 const STRING_COST_BYTES = 16;
 
 const FIRST_CAPACITY = 4096;
 /** Redis compresses strings longer than this, and only if that saves four bytes. */
 const SHORTEST_COMPRESSED = 20;
 const COMPRESSION_GAIN = 4;
-/** Longer strings are not compressed, because that would take longer than a slice. */
+/** Longer strings are not compressed, because that would take longer than a time slice. */
 const LONGEST_COMPRESSED = 64 * 1024;
 /** Up to this length a loop is faster than the call into the native encoder. */
 const SHORT_STRING = 24;
@@ -64,7 +64,7 @@ export class RdbOutput {
     return this.used;
   }
 
-  /** The work since the last {@link take}, in bytes. Compression takes its time by its input, however small the output is. */
+  /** The work since the last {@link take}, in bytes. Compression is counted by its input, however small the output is. */
   get workBytes(): number {
     return this.used + this.extraWorkBytes;
   }
@@ -245,7 +245,7 @@ export class RdbOutput {
     this.used += length;
   }
 
-  /** Makes room for so many more bytes. */
+  /** Makes room for `count` more bytes. */
   reserve(count: number): void {
     if (this.used + count > this.bytes.length) this.grow(this.used + count);
   }

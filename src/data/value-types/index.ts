@@ -21,7 +21,7 @@ const TYPES: readonly ValueType[] = [STRING, LIST, SET, SORTED_SET, HASH, STREAM
 
 const BY_CODE: ValueType[] = [];
 const BY_RDB_TYPE = new Map<number, { readonly code: TypeCode; readonly load: (value: Value) => LoadStep }>();
-/** By the code of the type in snapshots. */
+/** The fast loaders, indexed by the type's code in snapshots. */
 const WHOLE_LOADERS = Array.from({ length: 512 }, (): { code: TypeCode; load: WholeLoader } | null => null);
 for (const type of TYPES) {
   for (const [rdbType, load] of Object.entries(type.wholeLoaders))
@@ -41,7 +41,7 @@ export function extensionOf(value: Value): Extension | null {
   return (value.variant & HAS_EXTENSION) === 0 ? null : typeOf(value).extension(value);
 }
 
-/** The commands that give a key its present value and expire time, whatever it was before. */
+/** The commands that give a key its current value and expire time, whatever it was before. */
 export function* commandsOfKey(entry: Entry): Iterable<readonly string[]> {
   const { key, expiresAtMs } = entry;
   yield ['DEL', key];
@@ -55,7 +55,10 @@ export function piecesOf(key: string, value: Value): Iterable<readonly string[]>
   return (type.pieces ?? type.commands)(key, value);
 }
 
-/** A value that is being read from a snapshot or a payload. As a literal V8 would soon allocate it in the old generation. */
+/**
+ * A value that is being read from a snapshot or a payload. It is a class, because V8 would soon allocate an object literal in the old
+ * generation.
+ */
 export class Load {
   constructor(
     readonly value: DetachedValue,
@@ -63,7 +66,7 @@ export class Load {
   ) {}
 }
 
-/** See {@link WholeLoader}. The value has no block of its own. If the result is false, nothing was read. */
+/** See {@link FastLoader}. The value has no block of its own. If the result is false, nothing was read. */
 export function loadWhole(rdbType: ValueTypeCode, value: DetachedValue, input: RdbInput): boolean {
   const loader = WHOLE_LOADERS[rdbType];
   if (loader === null) return false;

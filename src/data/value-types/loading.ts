@@ -15,7 +15,7 @@ const sharedCells = new Int32Array(4096);
 
 const readLength = (input: RdbInput): number => input.lengthOf();
 
-/** A count and that many pieces. @param readHead reads what stands before the pieces, and returns their number */
+/** Loads a count and that many pieces. @param readHead reads what precedes the pieces, and returns their number */
 export function counted(readPiece: (input: RdbInput) => void, readHead = readLength): LoadStep {
   let remaining = -1;
   return (input) => {
@@ -30,8 +30,8 @@ export function counted(readPiece: (input: RdbInput) => void, readHead = readLen
 
 /**
  * As {@link counted}, for a collection that chooses its form by the count.
- * @param readItem returns false if it notices a repeated item, which `LargeValue.endLoad` may also do
- * @param repeated the reason against that
+ * @param readItem returns false if it notices a duplicate item, which `LargeValue.endLoad` may also do
+ * @param repeated the error message for a duplicate
  */
 export function distinct(
   value: Value,
@@ -98,7 +98,7 @@ export function compact(
   };
 }
 
-/** A search in the packed value for each item would take quadratic time. */
+/** Uses a hash table, because searching the packed value for each item would take quadratic time. */
 function hasDuplicate(elements: CompactElements, stride: number, seed: HashSeed): boolean {
   const slots = 2 << (32 - Math.clz32(elements.length / stride));
   // Pairs of a hash and an index plus one.

@@ -6,7 +6,7 @@ import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
 import { writeElement } from './packed-elements.js';
 
 const SHARED_BYTES = 128 * 1024;
-/** An element grows by at most so many bytes: an integer becomes its digits or a score, and gets the frame of a list. */
+/** An element grows by at most this many bytes: an integer becomes its digits or a score, and gets the frame of a list. */
 const GROWTH_BYTES = 14;
 
 const shared = allocateBytes(SHARED_BYTES);
@@ -16,7 +16,7 @@ class PackedBuilder {
   bytes = shared;
   length = 0;
 
-  /** Begins bytes of any size. `reserve(0)` lets go of a large buffer. */
+  /** Starts a new output of up to this size. `reserve(0)` releases a large buffer. */
   reserve(sizeBytes: number): void {
     this.bytes = sizeBytes > SHARED_BYTES ? allocateBytes(sizeBytes) : shared;
     this.length = 0;
@@ -38,5 +38,5 @@ export function mostBytesOf({ sizeBytes, length }: CompactElements): number {
   return sizeBytes + length * GROWTH_BYTES;
 }
 
-/** Its bytes are valid until the next value is read. */
+/** The shared builder. Its bytes are valid until the next value is read. */
 export const builder = new PackedBuilder();

@@ -58,7 +58,7 @@ export function findPair(
   end: number,
 ): number {
   const length = end - start;
-  // Names mostly differ in their last byte. That of an empty name is its length.
+  // The last byte is compared first, because names mostly differ there. For an empty name that byte is its length.
   const last = length === 0 ? 0 : other[end - 1];
   for (let at = from; at < to;) {
     const second = elementEnd(bytes, at);

@@ -1,4 +1,4 @@
-/** The one entry of a type of value: all that code outside of the type's commands needs to know of it. */
+/** The descriptor of a value type: all that code outside of the type's commands needs to know about it. */
 import type { TypeCode, Value } from '../keyspace/value.js';
 import type { Extension } from '../rdb/dialect.js';
 import type { ValueTypeCode } from '../rdb/format.js';
@@ -11,7 +11,7 @@ export type TypeName = 'string' | 'list' | 'set' | 'zset' | 'hash' | 'stream';
 /** Work that pauses whenever {@link RdbOutput.endsStep} says so. */
 export type Steps = Generator<void, void>;
 
-/** The steps of a value that has been written at once. Making a generator costs more than writing a small value. */
+/** The empty steps of a value that was written in one go. Creating a generator costs more than writing a small value. */
 export const NO_STEPS: Steps = (function* () {})();
 
 /**
@@ -21,8 +21,8 @@ export const NO_STEPS: Steps = (function* () {})();
 export type LoadStep = (input: RdbInput) => boolean;
 
 /**
- * Reads a usual small value in one call, without making an object. Returns false, and leaves the value empty, for a value that
- * needs its {@link LoadStep}s, also for a damaged one.
+ * Reads a typical small value in one call, without creating an object. Returns false, and leaves the value empty, for a value that needs
+ * its {@link LoadStep}s, including a corrupt one.
  */
 export type WholeLoader = (value: Value, input: RdbInput) => boolean;
 
@@ -40,11 +40,13 @@ export interface ValueType<Handle = unknown> {
   readonly digest: (value: Value, digest: Digest) => void;
   /** The newest extension of the RDB format that a value with the variant HAS_EXTENSION needs. */
   readonly extension: (value: Value) => Extension | null;
-  /** Whether stock servers disagree on the listpack form of one of the elements; see `isBorderLength`. */
+  /** Whether Redis and Valkey versions disagree on the listpack form of one of the elements; see `isBorderLength`. */
   readonly hasBorderElement: (value: Value) => boolean;
   /** The type byte of {@link encode}. */
   readonly rdbType: (value: Value, output: RdbOutput) => ValueTypeCode;
-  /** Writes the value without type and key, at once or in the steps. A value that can change between the steps must be frozen. */
+  /**
+   * Writes the value without type and key, immediately or in the returned steps. A value that can change between the steps must be frozen.
+   */
   readonly encode: (value: Value, output: RdbOutput) => Steps;
   /** For each form in snapshots: fills an empty value. The checks are Redis's, such as that for duplicates. */
   readonly loaders: Readonly<Partial<Record<ValueTypeCode, (value: Value) => LoadStep>>>;
@@ -56,8 +58,8 @@ export interface ValueType<Handle = unknown> {
 }
 
 /**
- * The handle of a value of this type. It is made once for each Value object, and an entry is reused for other keys, so a
- * handle keeps nothing but the position of its last look-up.
+ * The handle of a value of this type. It is made once for each Value object, and an entry is reused for other keys, so a handle keeps
+ * nothing but the position of its last lookup.
  */
 export function handleOf<Handle>(value: Value, type: ValueType<Handle>): Handle {
   const handles = (value.handles ??= [null, null, null, null, null, null, null]);

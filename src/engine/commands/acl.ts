@@ -98,7 +98,9 @@ function getUser(client: Client, request: Request): void {
   }
 }
 
-/** Valkey's field `databases` is shown only where it restricts, so that other users look as in Redis. */
+/**
+ * Valkey's field `databases` is shown only for a selector that restricts them, so that all other users are described exactly as in Redis.
+ */
 function fieldCountOf({ databases }: Selector): number {
   return databases.allowsAll ? 3 : 4;
 }
@@ -199,7 +201,7 @@ function generatePassword(client: Client, request: Request): void {
   client.reply.bulk(client.server.platform.random.hex(Math.ceil(bits / 4)));
 }
 
-/** ACL DRYRUN: tells whether a user could run a command, without running it. */
+/** ACL DRYRUN: reports whether a user could run a command, without running it. */
 function dryRun(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
@@ -226,7 +228,8 @@ function dryRun(client: Client, request: Request): void {
 
 function saveFile(client: Client): void {
   const { reply, server } = client;
-  // Tools save after each change. A group of `vedette serve` has saved it before its reply.
+  // Replies OK, because tools send ACL SAVE after each change, and a `vedette serve` group has already saved the change before replying to
+  // it.
   if (server.administration !== null && server.mode !== 'sentinel') reply.ok();
   else if (server.config.values.aclfile === '') reply.error(NO_ACL_FILE);
   else if (server.acl.saveFile()) reply.ok();

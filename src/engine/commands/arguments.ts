@@ -34,7 +34,7 @@ export function parseInteger(text: string): number {
   return wide === null ? NaN : Number(wide);
 }
 
-/** As {@link integerArgument}, for an argument where it lies. */
+/** As {@link integerArgument}, for an argument that is read in place from the request. */
 export function integerAt(client: Client, request: Request, index: number, error = NOT_AN_INTEGER): number {
   const integer = request.integer(index);
   if (Number.isNaN(integer)) client.reply.error(error);
@@ -86,8 +86,8 @@ export function doubleAt(client: Client, request: Request, index: number, error 
 }
 
 /**
- * A double as C's strtod reads it, which Redis uses for bounds and weights: leading blanks are skipped, and
- * an empty text is zero. Returns NaN when the text is not a number, and sends no reply.
+ * A double as C's strtod reads it, which Redis uses for bounds and weights: leading spaces are skipped, and an empty text is zero. Returns
+ * NaN when the text is not a number, and sends no reply.
  */
 export function parseLenientDouble(text: string): number {
   return text === '' ? 0 : parseDouble(text.replace(/^[ \t\n\v\f\r]+/, ''));

@@ -1,9 +1,6 @@
 /** The rule for the names of clients and client libraries. */
 
-/**
- * CLIENT LIST separates its fields with blanks, so a name must be printable and have no blanks. Returns the
- * error, or null.
- */
+/** CLIENT LIST separates its fields with spaces, so a name must be printable and have no spaces. Returns the error, or null. */
 export function nameProblem(what: string, name: string): string | null {
   for (let i = 0; i < name.length; i++) {
     const code = name.charCodeAt(i);

@@ -126,7 +126,7 @@ function writeArgument(reply: ReplySink, argument: CommandArgument): void {
   }
 }
 
-/** Writes a set of words as simple strings. */
+/** Writes a set of simple strings. */
 export function writeWords(reply: ReplySink, words: readonly string[]): void {
   reply.setHeader(words.length);
   for (const word of words) reply.simple(word);

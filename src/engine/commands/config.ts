@@ -84,7 +84,7 @@ function rewriteFile(client: Client, force: boolean): void {
     reply.error('ERR The server is running without a config file');
     return;
   }
-  // Redis stands still meanwhile. In a durable group that would delay the first acknowledgements after a failover.
+  // Redis blocks during the rewrite. In a durable group that would delay the first acknowledgements after a failover.
   const isDurable = config.values['min-replicas-to-acknowledge'] > 0;
   const mayWait = client.connection !== null && blocking.mayBlock(client);
   if (!configWriter.isWriting && !(isDurable && mayWait)) {
@@ -99,7 +99,7 @@ function rewriteFile(client: Client, force: boolean): void {
     }, force);
     late.wait();
   } else {
-    // A transaction cannot wait for the write that is under way, but its reply can.
+    // A transaction cannot wait for the file write in progress, but its reply can.
     const release = client.holdReplies();
     reply.ok();
     configWriter.rewrite((problem) => {

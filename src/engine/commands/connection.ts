@@ -55,7 +55,7 @@ interface HelloOptions {
   name: string | null;
 }
 
-/** Reads the options after the protocol version; null after an error. */
+/** Reads the options after the protocol version; null after an error reply. */
 function helloOptions(client: Client, args: string[]): HelloOptions | null {
   const options: HelloOptions = { credentials: null, name: null };
   for (let i = 2; i < args.length; i++) {

@@ -1,10 +1,10 @@
-/** Declares data commands in a line or two each. The commands of a group have most of their traits in common. */
+/** Declares data commands in a line or two each. The commands of a group have most of their properties (traits) in common. */
 import type { CommandHandler, CommandSpec } from '../server/dispatch/command.js';
 
 type Traits = Omit<CommandSpec, 'name' | 'syntax' | 'arity' | 'since' | 'summary' | 'handler'>;
 
 /**
- * @param usage the name, a blank and the arguments in the notation of argument-syntax.ts
+ * @param usage the name, a space and the arguments in the notation of argument-syntax.ts
  * @param differences the traits in which this command differs from the others
  */
 export type Declare = (

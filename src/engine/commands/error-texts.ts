@@ -1,7 +1,4 @@
-/**
- * The error texts that several commands share, exactly as in Redis 7.2. A text that only one command uses
- * stands in that command's file.
- */
+/** The error texts that several commands share, exactly as in Redis 7.2. A text that only one command uses is in that command's file. */
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 export const SYNTAX_ERROR = 'ERR syntax error';

@@ -60,8 +60,8 @@ function roundedTimeAt(request: Request, index: number): bigint | null {
 }
 
 /**
- * Sets the expire time of the key in argument 1 and propagates it as an absolute time. When the time has already passed, a
- * master deletes the key at once; a replica waits for its master to delete it.
+ * Sets the expire time of the key in argument 1 and propagates it as an absolute time. When the time has already passed, a master deletes
+ * the key immediately; a replica waits for its master to delete it.
  */
 export function applyExpiry(client: Client, request: Request, entry: Entry, atMs: number): void {
   const { keyspace, config, dispatcher } = client.server;

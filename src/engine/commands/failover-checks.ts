@@ -10,12 +10,12 @@ import type { Server } from '../server/server.js';
 
 const DEFAULT_LIMIT_MS = 1000;
 const LONGEST_LIMIT_MS = 60_000;
-/** A file that is mounted alone is replaced in place, although its directory takes no new file. */
+/** The errors of a directory that accepts no new file. A file that is itself a mount point can still be replaced in place there. */
 const CLOSED_DIRECTORY: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS']);
 const BLOCK_BYTES = 4096;
 
 /**
- * Runs all trials at once, and replies with one map for each. The client is blocked until then.
+ * Runs all trials concurrently, and replies with one map for each. The client is blocked until then.
  * @param rest the last arguments of the command: nothing, or the time limit in milliseconds
  */
 export function answerWithChecks(client: Client, rest: readonly string[], trials: readonly Trial[]): void {

@@ -24,7 +24,7 @@ const UNDERFLOW_EXPONENT = -16444;
  * 5120.
  */
 const EXPONENT_BOUND = 12000;
-/** A longer text is no number. */
+/** A longer text is not accepted as a number. */
 export const LONGEST_FLOAT = 5119;
 const SHOWN_DECIMALS = 17;
 

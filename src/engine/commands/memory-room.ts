@@ -1,4 +1,6 @@
-/** The check for commands that can need much more memory than their request has bytes. They ask before they change anything. */
+/**
+ * The memory check for commands that can need much more memory than the size of their request. They call it before they change anything.
+ */
 import type { Entry } from '../../data/keyspace/entry.js';
 import { TypeCode } from '../../data/keyspace/value.js';
 import type { Client } from '../server/clients/client.js';
@@ -7,14 +9,14 @@ import { DOES_NOT_FIT } from '../server/memory/process-memory.js';
 /** The memory of an element of a large collection, or of an item that is being sorted, without its bytes. */
 export const ELEMENT_OVERHEAD_BYTES = 64;
 
-/** Returns false after an error reply if the process has no room for so many more bytes. */
+/** Returns false after an error reply if the process has no room for this many more bytes. */
 export function mayTake(client: Client, bytes: number): boolean {
   if (client.server.memory.process.take(bytes) || client.isTrusted) return true;
   client.reply.error(DOES_NOT_FIT);
   return false;
 }
 
-/** As {@link mayTake}, for a change in place of a string that has at least this length afterwards. It makes the string writable. */
+/** As {@link mayAllocate}, for an in-place change of a string that has at least this length afterwards. It makes the string writable. */
 export function mayGrow(client: Client, entry: Entry, length: number): boolean {
   if (!mayTake(client, entry.bytesToResize(Math.max(length, entry.length)))) return false;
   entry.makeWritable(TypeCode.String);

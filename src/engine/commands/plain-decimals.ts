@@ -17,7 +17,7 @@ const UPPER_SCALE = 1e8;
 const LOWER_SCALE = 1e9;
 const SCALE = 1e17;
 const POWERS_OF_TEN = Float64Array.from({ length: DECIMALS + 1 }, (_, exponent) => Number(`1e${exponent}`));
-/** A rounding that moves a number by more than this share of its last place is too near to a tie. */
+/** A rounding that moves a number by more than this fraction of a unit in the last place is too near to a tie. */
 const NEARLY_HALF = 0.49999;
 /** The exact sum of numbers that differ by more than this factor may not fit into two doubles. */
 const GREATEST_RATIO = 2 ** 36;

@@ -37,13 +37,13 @@ function unsubscribeFrom(kind: SubscriptionKind): CommandHandler {
 }
 
 /**
- * Clients of replicas get a message through the replication stream, whether or not this server has subscribers. In a cluster,
- * all nodes get it through the cluster bus. The log does not keep it.
+ * Clients of replicas get a message through the replication stream, whether or not this server has subscribers. In a cluster, all nodes get
+ * it through the cluster bus. It is not written to the AOF.
  */
 function publish(client: Client, request: Request, isSharded: boolean): void {
   const { pubsub, cluster, propagation, pause, buffers } = client.server;
   const messageBytes = request.lengthOf(2);
-  // The message counts once for each subscriber. Short messages always pass, because those of sentinels must.
+  // For the memory check a message counts once for each subscriber. Short messages always pass, because sentinels' messages must.
   const receiversOfLong =
     messageBytes > SHORT_MESSAGE_BYTES ? pubsub.countReceivers(request.text(1), isSharded) : null;
   if (receiversOfLong !== null && !mayTake(client, messageBytes * receiversOfLong)) return;

@@ -22,9 +22,9 @@ const MAX_REPLY_BYTES = 2 ** 31;
 
 /**
  * HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
- * @param valuesWord the option that adds the values; null if there is none
+ * @param valuesOption the option that adds the values; null if there is none
  * @param write writes the current element
- * @param candidatesOf the ascending positions among which so many elements are picked; null for all
+ * @param candidatesOf returns the ascending positions from which a number of elements are picked; null for all
  */
 export function pickRandom<Handle extends Scannable>(
   client: Client,
@@ -65,7 +65,7 @@ export function pickRandom<Handle extends Scannable>(
 }
 
 /**
- * The count argument; a negative one permits repeated elements. NaN after an error.
+ * The count argument; a negative one permits repeated elements. NaN after an error reply.
  * @param doubled each element comes with a value, so only half the range is valid
  */
 function pickCount({ reply }: Client, request: Request, doubled: boolean): number {

@@ -7,7 +7,7 @@ import { integerAt } from './arguments.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 
 const DEFAULT_COUNT = 10;
-/** A marked cursor has at most the 14 digits that Lua prints of a number. */
+/** The unit of a cursor's process mark. A marked cursor has at most 14 digits, which is all that Lua prints of a number. */
 const MARK_UNIT = 2 ** 33;
 const MARK_COUNT = 11_000;
 
@@ -22,16 +22,17 @@ export interface ScanOptions {
 }
 
 /**
- * A proxy hides a failover, after which a cursor means nothing. It marks the cursors that it sees, but not those inside a script. So the
- * server marks these with its process, and a cursor with another mark starts the scan again. 0 for any other client.
+ * The mark for the cursors of a proxy client's script; 0 for any other client. A proxy hides a failover, after which a cursor is
+ * meaningless. It marks the cursors that it sees, but not those inside a script. So the server marks these with an id of its process, and a
+ * cursor with another mark restarts the scan.
  */
 function cursorMarkOf({ caller, server }: Client): number {
   if (caller === null || caller.proxiedAddress === null) return 0;
-  // The proxy takes a cursor from twice the unit on for a marked one, and so starts again if it gets this one outside a script.
+  // The proxy treats a cursor of at least twice the unit as marked, and so restarts the scan if it gets this cursor outside a script.
   return MARK_UNIT * (2 + (parseInt(server.runId.slice(0, 8), 16) % MARK_COUNT));
 }
 
-/** The cursor of a scan; NaN after an error. */
+/** The cursor of a scan; NaN after an error reply. */
 export function cursorAt(client: Client, request: Request, index: number): number {
   const plain = request.safeInteger(index);
   const mark = plain >= MARK_UNIT ? cursorMarkOf(client) : 0;
@@ -44,8 +45,8 @@ export function cursorAt(client: Client, request: Request, index: number): numbe
 }
 
 /**
- * The options from argument `from` on; null after an error.
- * @param own the option that only this command has
+ * The options from argument `from` on; null after an error reply.
+ * @param extraOption the option that only this command has
  */
 export function scanOptions(
   client: Client,
@@ -94,7 +95,7 @@ export function writeScanHead(client: Client, cursor: number, count: number): vo
 /** A collection whose elements have positions; see ByteDictionary for the guarantee of a scan. */
 export interface Scannable {
   readonly value: { readonly size: number; readonly large: unknown };
-  /** Some elements have expired, so each one must be tested. */
+  /** Whether some elements have expired, so that each one must be tested. */
   readonly hasExpired?: boolean;
   rewind(): unknown;
   seek(position: number): void;

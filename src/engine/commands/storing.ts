@@ -5,13 +5,16 @@ import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import { typeOf } from '../../data/value-types/index.js';
 
-/** Reading so many members takes some milliseconds. */
+/** Reading this many members takes some milliseconds. */
 const EXPENSIVE_MEMBERS = 200_000;
-/** To encode a member of the result and add it on a replica takes about as long as reading so many. */
+/** Encoding one member of the result and adding it on a replica takes about as long as reading this many members. */
 const READS_PER_PROPAGATED_MEMBER = 32;
 const READ_COST_BYTES = 4;
 
-/** In a durable group all replies wait while a replica repeats a slow write. A small result of much work is quicker to send. */
+/**
+ * Whether to propagate the result instead of the command. In a durable group all replies wait while a replica repeats a slow write, so a
+ * small result of much work is quicker to send.
+ */
 export function isCheaperAsEffect(
   { server, isTrusted }: Client,
   readMembers: number,

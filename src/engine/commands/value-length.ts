@@ -6,8 +6,8 @@ import { LONGEST_VALUE_BYTES, STRING_TOO_LONG } from '../../base/resp/string-lim
 import type { Client } from '../server/clients/client.js';
 
 /**
- * The limit for a client. Commands from a master, an append-only log or the source of a slot move have already been
- * checked, so only the limit of the process applies to them.
+ * The limit for a client. Commands from a master, the AOF or the source of a slot migration have already been checked, so only the limit of
+ * the process applies to them.
  */
 export function longestValueBytes(client: Client): number {
   if (client.isTrusted || client.isImportingSlots) return LONGEST_VALUE_BYTES;

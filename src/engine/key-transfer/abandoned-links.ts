@@ -1,9 +1,9 @@
 /**
- * Connections that MIGRATE closed before the target had answered all commands. A RESTORE that the target has not read is
- * still in its socket. If the target reads a newer connection first, that RESTORE later replaces a newer value.
+ * Connections that MIGRATE closed before the target had replied to all commands. A RESTORE that the target has not read is still in its
+ * socket. If the target reads a newer connection first, that RESTORE later replaces a newer value.
  *
- * Therefore MIGRATE has the target close the old connection with CLIENT KILL before it sends another key. Redis servers
- * support that, too. If the user of MIGRATE may not call CLIENT KILL, the key is sent nevertheless.
+ * Therefore MIGRATE has the target close the old connection with CLIENT KILL before it sends another key. Redis servers support that, too.
+ * If the user of MIGRATE may not call CLIENT KILL, the key is sent nevertheless.
  */
 import type { TargetLink } from './target-link.js';
 
@@ -17,7 +17,7 @@ export interface AbandonedLink {
 export class AbandonedLinks {
   private links: readonly AbandonedLink[] = [];
 
-  /** Remembers a link that is closed before the target has answered all commands. */
+  /** Remembers a link that is closed before the target has replied to all commands. */
   add({ host, port, identity }: TargetLink): void {
     // Without an identity no key was sent yet, or the target did not reply to CLIENT INFO.
     if (identity === null) return;

@@ -1,9 +1,9 @@
 /**
- * Sends the keys of one MIGRATE command: serialises them in slices, in the order of the arguments, and keeps a list of
- * the keys for which the target's reply is pending.
+ * Sends the keys of one MIGRATE command: serialises them in slices, in the order of the arguments, and keeps a list of the keys for which
+ * the target's reply is pending.
  *
  * A key is held (see key-holds.ts) just before it is serialised. The caller releases the hold of each key that
- * {@link KeySender.takeAnswered} returns.
+ * {@link KeySender.takeOldestPending} returns.
  */
 import type { Database } from '../../data/keyspace/database.js';
 import type { Entry } from '../../data/keyspace/entry.js';
@@ -38,7 +38,7 @@ export interface MigrationContext {
 export interface DialectAttempt {
   readonly extension: Extension;
   readonly dialect: Dialect;
-  /** The target has refused the other dialect for this key. */
+  /** Whether the target has already refused the other dialect for this key. */
   readonly isSecond: boolean;
 }
 
@@ -61,7 +61,7 @@ export class KeyInTransit {
     /** Null: the key does not exist here, and is deleted at the target. */
     readonly entry: Entry | null,
     readonly hold: KeyHold,
-    /** Of a large value: the part of the payload that is already serialised. */
+    /** For a large value: the part of the payload that is already serialised. */
     readonly payload: LargePayload | null,
     readonly attempt: DialectAttempt | null = null,
   ) {}
@@ -70,7 +70,7 @@ export class KeyInTransit {
 export class KeySender {
   /** The dialect in which a value with an extension is sent first. */
   dialect: Dialect = 'redis';
-  /** Taken at the start, because the slot may be closed before the transfer fails. All keys are in one slot. */
+  /** The target's node id, read at the start because the slot may be closed before the transfer fails. All keys are in one slot. */
   private readonly targetId: string | null;
   private nextKey = 0;
   /** Keys to send once more: the target may have an older value of them. */
@@ -99,7 +99,7 @@ export class KeySender {
     this.targetId = request.removesCopies ? null : (this.targetCopies?.targetIdOf(keys[0]) ?? null);
   }
 
-  /** The target may have stored this key, which stays here. */
+  /** Records that the target may have stored this key, although it stays here. */
   noteUnsettled(key: string): void {
     this.targetCopies?.noteUnsettled(key, this.targetId);
   }
@@ -109,7 +109,7 @@ export class KeySender {
     return this.request.copies ? null : this.context.server.targetCopies;
   }
 
-  /** Every key has been serialised. */
+  /** Whether every key has been serialised. */
   get hasNoMoreKeys(): boolean {
     return this.repeated.length === 0 && this.nextKey === this.keys.length;
   }
@@ -119,7 +119,7 @@ export class KeySender {
     return this.unanswered.length;
   }
 
-  /** Some bytes have not been written to the connection yet. */
+  /** Whether some bytes have not been written to the connection yet. */
   get isSending(): boolean {
     return this.outgoing.length > 0 || this.large !== null;
   }
@@ -157,7 +157,7 @@ export class KeySender {
     }
   }
 
-  /** Takes the command that the next reply answers; undefined when there is none. */
+  /** Removes and returns the command that the next reply belongs to; undefined when there is none. */
   takeAnswered(): KeyInTransit | AbandonedLink | undefined {
     const answered = this.unanswered.popFront();
     if (answered instanceof KeyInTransit) this.unansweredBytes -= answered.sizeBytes;
@@ -171,14 +171,14 @@ export class KeySender {
 
   /** Sends a key whose payload the target has refused once more, in the other dialect. Returns false if none is left. */
   tryOtherDialect({ key, replaces, attempt }: KeyInTransit): boolean {
-    // Only these values exist in both dialects.
+    // Only hashes with expiring fields exist in both dialects.
     if (attempt?.extension !== 'field-expiry' || attempt.isSecond) return false;
     this.dialect = attempt.dialect === 'redis' ? 'valkey' : 'redis';
     this.repeated.push({ key, replaces, secondDialect: this.dialect });
     return true;
   }
 
-  /** Prepares for a new connection: all unanswered keys are sent once more. */
+  /** Prepares for a new connection: all keys without a reply are sent again. */
   restart(): void {
     const unanswered = this.takeUnanswered();
     while (this.outgoing.popFront() !== undefined);
@@ -241,7 +241,7 @@ export class KeySender {
     return sent.sizeBytes;
   }
 
-  /** A key that MIGRATE has moved meanwhile is no copy. */
+  /** Sends the deletion of a stale copy at the target. A key that MIGRATE has moved meanwhile is not a copy. */
   private addRemoval(key: string, hold: KeyHold): number {
     if (this.database.get(key) !== undefined || this.targetCopies?.isPinned(key) === true)
       return this.addDeletion(key, hold);

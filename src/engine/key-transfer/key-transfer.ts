@@ -68,7 +68,7 @@ export class KeyTransfer implements LinkUser {
     this.startTimer(this.request.timeoutMs);
     const { links } = this.context;
     const { host, port, removesCopies } = this.request;
-    // Over a new connection no key is held before the target has answered.
+    // Over a new connection no key is held before the target has responded.
     this.connectOver(removesCopies ? links.open(host, port) : links.acquire(host, port));
   }
 
@@ -83,7 +83,7 @@ export class KeyTransfer implements LinkUser {
     this.schedule();
   }
 
-  /** Ends at once. Keys that have not been deleted here stay. */
+  /** Aborts immediately. Keys that have not been deleted here stay. */
   abort(errorText: string): void {
     if (this.isOver) return;
     this.link?.close();
@@ -166,7 +166,7 @@ export class KeyTransfer implements LinkUser {
 
   private noteKilled(abandoned: AbandonedLink, reply: Reply): void {
     const { host, port, removesCopies } = this.request;
-    // A connection that stays open could bring a copy after its removal.
+    // A failed CLIENT KILL fails the removal, because a connection that stays open could deliver a copy after its removal.
     if (removesCopies && reply instanceof ReplyError) this.refusal ??= reply;
     else if (abandoned.host === host && abandoned.port === port)
       this.context.links.abandoned.remove(abandoned);
@@ -244,7 +244,7 @@ export class KeyTransfer implements LinkUser {
     server.scheduleTurnEnd();
   }
 
-  /** Writes are paused by CLIENT PAUSE or for a failover. */
+  /** Whether writes are paused by CLIENT PAUSE or for a failover. */
   private get areWritesPaused(): boolean {
     const { pause } = this.context.server;
     return pause.isActive && pause.purposes.some((purpose) => purpose !== 'shutdown');
@@ -313,7 +313,7 @@ export class KeyTransfer implements LinkUser {
     this.connectOver(context.links.open(request.host, request.port));
   }
 
-  /** The target may still read the unanswered commands from the connection that is given up here. */
+  /** The target may still read the pending commands from the connection that is abandoned here. */
   private noteAbandonedLink(): void {
     if (this.link !== null && this.sender.unansweredCount > 0) this.context.links.abandoned.add(this.link);
   }
@@ -325,7 +325,7 @@ export class KeyTransfer implements LinkUser {
       this.schedule();
       return;
     }
-    // A MIGRATE must not inherit the login of this server.
+    // The link is not cached, because a client's MIGRATE must not inherit this server's login.
     if (this.request.removesCopies) this.link?.close();
     else if (this.link !== null) this.context.links.release(this.link);
     const isIncomplete = this.isStopping && !this.sender.hasNoMoreKeys;

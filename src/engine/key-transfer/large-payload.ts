@@ -1,4 +1,4 @@
-/** Serialises the present content of a large value piece by piece, so that the server can serve its clients between two pieces. */
+/** Serialises the current content of a large value piece by piece, so that the server can serve its clients between two pieces. */
 import type { DetachedValue, Value } from '../../data/keyspace/value.js';
 import { DumpEncoder, type DumpOptions } from '../persistence/rdb/dump-payload.js';
 import type { Dialect } from '../../data/rdb/dialect.js';

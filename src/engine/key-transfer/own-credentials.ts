@@ -1,4 +1,4 @@
-/** The login of a master at another one. */
+/** The login with which one master authenticates at another. */
 import type { Server } from '../server/server.js';
 import type { Credentials } from './request.js';
 

@@ -22,7 +22,7 @@ export interface MigrateRequest {
   readonly timeoutMs: number;
   /** COPY: the keys stay here. */
   readonly copies: boolean;
-  /** Not a command: the keys stay here, and their copies at the target are deleted. */
+  /** An internal request, not a command option: the keys stay here, and their copies at the target are deleted. */
   readonly removesCopies?: true;
   /** REPLACE: existing keys at the target are replaced. */
   readonly replaces: boolean;

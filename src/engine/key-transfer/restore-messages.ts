@@ -95,7 +95,10 @@ export class RestoreMessages {
   }
 }
 
-/** A command that deletes a key at the target: RESTORE of a value that has expired. It needs no other right than the others. */
+/**
+ * A command that deletes a key at the target: a RESTORE of an already expired value. It needs no other ACL permission than the other
+ * RESTOREs.
+ */
 export function deletionOf(key: string, anyPayload: Buffer, isOfCopy: boolean): Buffer {
   return encodeCommand([
     'RESTORE-ASKING',

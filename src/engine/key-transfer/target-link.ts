@@ -141,7 +141,7 @@ export class TargetLink implements ConnectionHandler {
     });
   }
 
-  /** Ends the use of the link. All its commands must have been answered. */
+  /** Ends the use of the link. All its commands must have their replies. */
   becomeIdle(onLoss: () => void): void {
     this.user = null;
     this.onIdleLoss = onLoss;
@@ -152,7 +152,7 @@ export class TargetLink implements ConnectionHandler {
     if (this.state === 'ready') this.connection.write(bytes);
   }
 
-  /** Closes the link at once, without a call to its user. */
+  /** Closes the link immediately, without a call to its user. */
   close(): void {
     if (this.state === 'closed') return;
     this.state = 'closed';

@@ -31,7 +31,7 @@ export class DatasetLoss {
     this.attempt('write', () => platform.disk.replaceFileSync(this.path, Buffer.from(TEXT), FILE_MODE));
   }
 
-  /** The server has the dataset of its master, or has become a master. */
+  /** Ends the state, because the server has its master's dataset, or has become a master. */
   end(): void {
     const { persistenceStatus: status, platform } = this.server;
     if (!status.isDatasetLost) return;
@@ -39,7 +39,7 @@ export class DatasetLoss {
     this.attempt('remove', () => platform.disk.unlinkSync(this.path));
   }
 
-  /** The dataset has been loaded at the start. An earlier loss goes on if this server is a replica without keys. */
+  /** Called after the dataset has been loaded at the start. An earlier loss continues if this server is a replica without keys. */
   restore(): void {
     const { persistenceStatus: status, platform, role, keyspace, log } = this.server;
     if (platform.disk.statusSync(this.path) === null) return;

@@ -18,15 +18,15 @@ export const UNASKED_RETRY_DELAY_MS = 10_000;
 
 export interface SavingState {
   readonly savePoints: readonly SavePoint[];
-  /** Since the last save that succeeded. */
+  /** The number of changes since the last successful save. */
   readonly changes: number;
   readonly sinceSuccessMs: number;
-  /** Since the last background save began. */
+  /** The time since the last background save began. */
   readonly sinceAttemptMs: number;
   readonly lastSaveFailed: boolean;
-  /** A BGSAVE was postponed because it could not begin. */
+  /** Whether a BGSAVE was postponed because it could not begin. */
   readonly isScheduled: boolean;
-  /** Writes of clients are refused because saving failed. */
+  /** Whether clients' writes are refused because saving failed. */
   readonly refusesWrites: boolean;
 }
 

@@ -69,7 +69,7 @@ export function dumpCommands(persistence: Persistence): CommandSpec[] {
       'RESTORE in a slot that is being imported.',
       (client, request) => {
         const { targetCopies, notifications } = client.server;
-        // After this reply the sender deletes its copy.
+        // A stale copy that comes back is acknowledged without being stored, so that the sender deletes it.
         if (targetCopies?.arePossible === true && targetCopies.isReturnedCopy(request.text(1), client.name))
           client.reply.ok();
         else notifications.asMove(() => handler(client, request));
@@ -138,7 +138,7 @@ function restore(
   if (timeToLive < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
   const input = new RdbInput();
   input.mayExpand = expansionCheckOf(client);
-  // Before a key takes the value, a running snapshot may write the old one. That reads no input.
+  // The value may borrow the input's bytes: before it is stored, a running snapshot may write the old value, but that reads no input.
   input.lendsBytes = true;
   const decoded =
     (LargePayloads.isLarge(request) ? largePayloads.take(request) : null) ??
@@ -189,7 +189,7 @@ function restore(
   );
 }
 
-/** Under `vedette serve` a slot that moves key by key evicts nothing. Other clusters evict, as Redis does. */
+/** Under `vedette serve`, importing a slot key by key evicts nothing. Other clusters evict, as Redis does. */
 function refusalOfMove({ server, isTrusted }: Client, request: Request, sizeBytes: number): string | null {
   const isChecked = server.administration !== null && !isTrusted && request.isWord(0, 'restore-asking');
   return isChecked ? server.memory.refusalOfMovedKey(sizeBytes) : null;

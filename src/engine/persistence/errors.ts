@@ -1,7 +1,7 @@
 /** The errors of persistence, besides the RdbError of a bad snapshot. */
 import { RdbError } from '../../data/rdb/errors.js';
 
-/** A snapshot file that cannot be loaded, with the reason and, for a damaged file, the offset. */
+/** A snapshot file that cannot be loaded, with the reason and, for a corrupt file, the offset. */
 export class DatasetProblem extends Error {
   override readonly name = 'DatasetProblem';
 
@@ -12,9 +12,7 @@ export class DatasetProblem extends Error {
     super(`Fatal error loading the DB from ${path}: ${cause.message}. Exiting.`);
   }
 
-  /**
-   * The log text of a server that exits because of this error. It has several lines for a damaged file, as in Redis.
-   */
+  /** The log text of a server that exits because of this error. It has several lines for a corrupt file, as in Redis. */
   get logText(): string {
     const { cause, message } = this;
     if (!(cause instanceof RdbError)) return message;

@@ -49,7 +49,7 @@ export class FileLocks {
   /** Returns why this server must not write the file, or null. */
   tryAcquire(file: LockedFile): string | null {
     const { config, platform, administration } = this.server;
-    // A member of `vedette serve` has locked its whole directory.
+    // No lock is needed under `vedette serve`, because the member has locked its whole directory.
     if (administration !== null || platform.disk.lockSync === undefined) return null;
     const { values } = config;
     const absolute = (name: string): string => platform.disk.absolutePath(textFromBytes(name));
@@ -74,7 +74,7 @@ export class FileLocks {
     return problem !== null;
   }
 
-  /** The next server may start as soon as this one has closed its port. */
+  /** Releases all locks, because the next server may start as soon as this one has closed its port. */
   releaseAll(): void {
     for (const { lock } of this.held.values()) lock?.release();
     this.held.clear();

@@ -1,4 +1,4 @@
-/** Keeps the free space of the log's disk current for INFO. It asks in the background, because a disk may hang. */
+/** Keeps the free space of the AOF's disk current for INFO. It polls in the background, because a disk may hang. */
 import type { Server } from '../server/server.js';
 
 const INTERVAL_MS = 2000;

@@ -11,8 +11,8 @@ import { LargeDumpReader } from './rdb/large-dump-reader.js';
 const LARGE_BYTES = 64 * 1024;
 
 /**
- * A compressed string can be a hundred times as long as its bytes in a payload. It is expanded, and then copied into its value.
- * The previous one may still wait for that, as a field waits for its value.
+ * The memory check for expanding strings. A compressed string can be a hundred times as long as its bytes in a payload. It is expanded, and
+ * then copied into its value. The previous string may still be waiting for that copy, as a field waits for its value.
  */
 export function expansionCheckOf({ server, isTrusted }: Client): (bytes: number) => boolean {
   let previousBytes = 0;

@@ -19,7 +19,7 @@ import { RdbError } from '../../data/rdb/errors.js';
 
 export const LOADING = 'LOADING Redis is loading the dataset in memory';
 
-/** A dataset takes about so many times the bytes of its file. */
+/** A dataset's memory is about this multiple of its file's size. */
 const USUAL_EXPANSION = 1.5;
 
 export class Loading {

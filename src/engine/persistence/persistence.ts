@@ -1,6 +1,6 @@
 /**
- * Composes the persistence of a server: snapshots, saving, loading and the append-only log, with their commands.
- * Replication uses the same parts to send datasets to replicas and to load those of masters.
+ * Composes the persistence of a server: snapshots, saving, loading and the append-only file (AOF), with their commands. Replication uses
+ * the same components to send datasets to replicas and to load those of masters.
  */
 
 import { replacementPrefix } from '../../base/platform/temporary-paths.js';
@@ -39,7 +39,7 @@ export class Persistence {
     this.loading = new Loading(server);
     this.temporaries = new TemporaryFiles(server);
     this.locks = new FileLocks(server);
-    // The log is created before Saving, so that a shutdown makes the log durable before it takes a last snapshot.
+    // The AOF is created before Saving, so that a shutdown makes the AOF durable before it takes a last snapshot.
     this.aof = new Aof(server, this.snapshots, this.loading, this.temporaries, this.locks);
     this.saving = new Saving(server, this.snapshots, this.temporaries, this.locks);
     this.datasetLoss = new DatasetLoss(server, () => this.saving.path);
@@ -66,36 +66,36 @@ export class Persistence {
     }
   }
 
-  /** The server has started with a log that it had written before. An empty log means that the data were deleted. */
+  /** Whether the server has started with an AOF that it had written before. An empty AOF then means that the data were deleted. */
   hasFoundLog = false;
 
-  /** The beginnings of the paths of all temporary files. */
+  /** The path prefixes of all temporary files. */
   get temporaryPrefixes(): string[] {
     return [...this.temporaries.prefixes, replacementPrefix(this.datasetLoss.path)];
   }
 
-  /** Clients get MISCONF for writes, because the disk does not take the data. */
+  /** Whether clients get MISCONF for writes, because the data cannot be written to disk. */
   get refusesWrites(): boolean {
     return this.saving.refusesWrites || !this.server.persistenceStatus.aofLastWriteOk;
   }
 
-  /** Whether the disk has taken the data so far. A log that could not be begun again refuses no writes. */
+  /** Whether all data have been written to disk so far. An AOF that could not be restarted does not cause writes to be refused. */
   get worksOnDisk(): boolean {
     const { config, logStall } = this.server;
     return !this.refusesWrites && !logStall.isOverdue && (!config.values.appendonly || this.aof.isComplete);
   }
 
-  /** A member of a durable group always needs its position, to show which acknowledged writes it has. */
+  /** A member of a durable group always needs its replication position, to show which acknowledged writes it has. */
   private get resumesFromLog(): boolean {
     const { values } = this.server.config;
     return values['aof-resume-replication'] || values['min-replicas-to-acknowledge'] !== 0;
   }
 
   /**
-   * Loads the dataset when the server starts: from the append-only log if it is switched on, otherwise from the
-   * snapshot file if there is one. A log that does not exist yet is written from that file. Clients get -LOADING meanwhile.
-   * @param done called with the text of the problem, or with null and the facts of the snapshot; these are null without a
-   * file, and for a log whose position in the replication stream is unknown or not to be used
+   * Loads the dataset when the server starts: from the AOF if it is enabled, otherwise from the snapshot file if there is one. An AOF that
+   * does not exist yet is written from that file. Clients get -LOADING meanwhile.
+   * @param done called with the text of the error, or with null and the facts of the snapshot; these are null without a file, and for an
+   * AOF whose position in the replication stream is unknown or not to be used
    */
   loadAtStart(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
     const { server, aof } = this;
@@ -108,7 +108,7 @@ export class Persistence {
       this.loadSnapshot(done);
     } else if (this.beginsLogFromSnapshot) {
       this.loadSnapshot((problem, facts) => {
-        // The base needs the position in the replication stream, which the server takes from the facts.
+        // The AOF's base needs the position in the replication stream, which the server takes from the facts.
         done(problem, facts);
         if (problem === null) aof.beginFromSnapshot();
       });
@@ -162,7 +162,7 @@ export class Persistence {
   }
 }
 
-/** The facts of a dataset that comes from a log. */
+/** The facts of a dataset that was loaded from the AOF. */
 function factsOf({ replid, offset, streamDatabase, term }: StreamPosition): SnapshotFacts {
   return { replication: { id: replid, offset, term }, streamDatabase, functions: [], expiredKeys: [] };
 }

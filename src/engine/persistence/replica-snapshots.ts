@@ -17,7 +17,7 @@ import {
 } from './snapshot/version-choice.js';
 import type { Snapshots } from './snapshots.js';
 
-/** The parts of the dataset that a replica asked for. */
+/** The parts of the dataset that a replica has requested. */
 export interface SnapshotContents {
   readonly data: boolean;
   readonly functions: boolean;
@@ -57,7 +57,7 @@ export class ReplicaSnapshots {
     return this.saving.path;
   }
 
-  /** As {@link Snapshots.ownVersion}. */
+  /** As {@link Snapshots.preferredVersion}. */
   get ownVersion(): WritableRdbVersion {
     return this.snapshots.ownVersion;
   }

@@ -1,6 +1,6 @@
 /**
- * Propagates a RESTORE in a form that every replica and every reader of the log understands. They would skip a payload of a
- * version that they do not know.
+ * Propagates a RESTORE in a form that every replica and every reader of the AOF understands. They would skip a payload of a version that
+ * they do not know.
  */
 import type { Entry } from '../../data/keyspace/entry.js';
 import { FOOTER_BYTES, ValueTypeCode, type WritableRdbVersion } from '../../data/rdb/format.js';
@@ -23,7 +23,7 @@ export function propagateRestore(
   const { dispatcher, propagation } = client.server;
   if (!propagation.isActive) return;
   const version = request.buffer.readUInt16LE(request.endOf(3) - FOOTER_BYTES);
-  // No payload with such fields is read by both Redis and Valkey, and no listpack with such an element by all their releases.
+  // No payload with expiring fields is read by both Redis and Valkey, and no listpack with a border element by all their releases.
   if (
     extensionOf(entry) === 'field-expiry' ||
     (hasListpacks(request) && typeOf(entry).hasBorderElement(entry))

@@ -40,9 +40,12 @@ export class Saving {
   readonly idleListeners: (() => void)[] = [];
   private running: RunningSave | null = null;
   private isScheduled = false;
-  /** When the final work of a shutdown began. Redis does that work at once, so no command can take its snapshot away. */
+  /**
+   * Whether there were save points when the final work of a shutdown began. Redis does that work synchronously, so no later command can
+   * cancel its snapshot.
+   */
   private hadSavePoints = false;
-  /** Both times are on the server's steady clock, because saving must go on when the wall clock is set back. */
+  /** Both times are on the server's steady clock, because saving must continue when the wall clock is set back. */
   private lastAttemptAtMs = 0;
   private lastSuccessAtMs: number;
   private readonly misconfigured: Gate = {
@@ -83,7 +86,7 @@ export class Saving {
     return this.running !== null || this.snapshots.isRunning;
   }
 
-  /** The data that the dialect of the file cannot hold; null without such data. */
+  /** The data that the file's RDB dialect cannot hold; null without such data. */
   get obstacle(): UnwritableData | null {
     const version = this.snapshots.fileVersion;
     return version instanceof UnwritableData ? version : null;
@@ -95,7 +98,7 @@ export class Saving {
     const { processes } = server.platform;
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
     const version = snapshots.ownVersion;
-    // Inside a transaction the dataset has writes that are not in the stream yet, so it is at no position.
+    // Inside a transaction the dataset has writes that are not in the replication stream yet, so it corresponds to no stream position.
     const frame = snapshots.newFileFrame(version, server.propagation.isEmpty ? position : null);
     const file = new SynchronousSnapshotFile(this.target(this.obstacle), frame);
     if (file.error === null) {
@@ -156,7 +159,7 @@ export class Saving {
     this.isScheduled = true;
   }
 
-  /** Takes {@link schedule} back. False if no save was scheduled. */
+  /** Cancels {@link schedule}. Returns false if no save was scheduled. */
   unschedule(): boolean {
     const wasScheduled = this.isScheduled;
     this.isScheduled = false;
@@ -209,7 +212,7 @@ export class Saving {
     gates.remove(this.misconfigured);
   }
 
-  /** Clients get MISCONF for writes, because the last save has failed. */
+  /** Whether clients get MISCONF for writes, because the last save has failed. */
   get refusesWrites(): boolean {
     const { config, persistenceStatus: status } = this.server;
     const { save, 'stop-writes-on-bgsave-error': stopWrites } = config.values;
@@ -243,13 +246,13 @@ export class Saving {
   }
 
   /**
-   * After FLUSHALL a running save is aborted and an empty dataset is saved, so that a restart does not bring the old
-   * keys back. A FLUSHALL in a log that is being loaded is older than the snapshot file may be.
+   * After FLUSHALL a running save is aborted and an empty dataset is saved, so that a restart does not bring the old keys back. A FLUSHALL
+   * in an AOF that is being loaded may be older than the snapshot file.
    */
   private dataFlushed(): void {
     if (this.server.persistenceStatus.loading?.isAsync === false) return;
     this.abort('the dataset was flushed');
-    // FLUSHALL is not in the stream yet. With the present position, a restart would resume it with the wrong dataset.
+    // FLUSHALL is not in the replication stream yet. With the current position, a restart would resume the stream with the wrong dataset.
     if (this.server.config.values.save.length > 0 && !this.snapshots.isRunning) this.save(null);
   }
 
@@ -270,7 +273,7 @@ export class Saving {
     return false;
   }
 
-  /** With an obstacle the save fails like one whose file cannot be created. */
+  /** With a blocker the save fails like one whose file cannot be created. */
   private target(obstacle: UnwritableData | null): SnapshotTarget {
     const createTemporary = (): TemporaryFile => {
       if (obstacle !== null) throw obstacle;
@@ -281,7 +284,7 @@ export class Saving {
   }
 }
 
-/** The log text before a save that begins by itself, or null when a client asked for it. */
+/** The log text before an automatic save, or null when a client requested the save. */
 function causeOf(due: DueSave): string | null {
   switch (due.reason) {
     case 'save-point':

@@ -1,6 +1,6 @@
 /**
- * Begins snapshots, of which only one can run at a time: for the snapshot file, for replicas, or for the base of a log.
- * Adds the header fields that come from the configuration and the server's state.
+ * Begins snapshots, of which only one can run at a time: for the snapshot file, for replicas, or for the base of an AOF. Adds the header
+ * fields that come from the configuration and the server's state.
  */
 
 import { REDIS_VERSION } from '../../base/config/version.js';
@@ -28,11 +28,14 @@ export class Snapshots {
   private keptFunctions: readonly string[] = [];
   /** Returns the current position of the replication stream. Replication sets this function. */
   streamPosition: () => StreamPosition | null = () => null;
-  /** The same for a snapshot that replaces this server's own files. That can have a position while the stream has none. */
+  /**
+   * Returns the stream position for a snapshot that replaces this server's own files. Such a snapshot can have a position while the stream
+   * has none.
+   */
   filePosition: () => StreamPosition | null = () => null;
-  /** By name: functions that return the fields of states that travel with the dataset. An empty field is left out. */
+  /** Functions that return the auxiliary fields for state that travels with the dataset, by field name. An empty field is left out. */
   readonly ownFields = new Map<string, () => string>();
-  /** Returns the commands that stand for such fields in a base of commands. */
+  /** Returns the commands that represent the auxiliary fields in an AOF base of commands. */
   baseCommands: () => readonly (readonly string[])[] = () => [];
   /** Called whenever a snapshot has begun. */
   readonly beginListeners: (() => void)[] = [];
@@ -63,8 +66,8 @@ export class Snapshots {
   }
 
   /**
-   * Installs the function libraries of a loaded snapshot: in place of the present ones, or in addition to them. Returns
-   * the problem with them, or null.
+   * Installs the function libraries of a loaded snapshot: in place of the current ones, or in addition to them. Returns the problem with
+   * them, or null.
    */
   takeFunctions(sources: readonly string[], policy: RestorePolicy = 'flush'): string | null {
     const { server } = this;
@@ -86,7 +89,7 @@ export class Snapshots {
     return this.frame(version, position, withFunctions, 'transfer');
   }
 
-  /** The frame of the base of an append-only log. */
+  /** The frame of the base of an AOF. */
   newBaseFrame(version: WritableRdbVersion, position: StreamPosition | null = null): SnapshotFrame {
     return this.frame(version, position, true, 'base');
   }
@@ -101,19 +104,19 @@ export class Snapshots {
     return this.server.config.values['rdb-version'] === 11 ? 11 : 10;
   }
 
-  /** The version of a snapshot of the present dataset for a reader. */
+  /** The version of a snapshot of the current dataset for a reader. */
   versionFor(reader: Reader): WritableRdbVersion | UnwritableData {
     this.server.catchUp();
     const found = newestExtendedKey(this.server.keyspace);
     return found === null ? this.classicVersion : versionOfKey(found, reader);
   }
 
-  /** The version of a file with the present dataset, by `rdb-dialect`. */
+  /** The version of a file with the current dataset, by `rdb-dialect`. */
   get fileVersion(): WritableRdbVersion | UnwritableData {
     return this.versionFor(configuredReader(this.server.config.values['rdb-dialect']));
   }
 
-  /** A version that holds the present dataset: that of a file, if that is possible. */
+  /** A version that can hold the current dataset: that of the snapshot file, if possible. */
   get ownVersion(): WritableRdbVersion {
     const version = this.fileVersion;
     return version instanceof UnwritableData ? NEWEST_REDIS_VERSION : version;

@@ -1,6 +1,6 @@
 /**
- * The temporary files of a data server. Each attempt to write a snapshot or a part of the log gets a new file with a name of
- * its own. Creating, renaming and removing are synchronous, so no operation of an aborted attempt can arrive late.
+ * The temporary files of a data server. Each attempt to write a snapshot or a part of the AOF gets a new file with a unique name. Creating,
+ * renaming and removing are synchronous, so no operation of an aborted attempt can arrive late.
  */
 import { modeForReplacing } from '../../base/platform/file-modes.js';
 import type { Disk, FileHandle } from '../../base/platform/platform.js';
@@ -23,7 +23,7 @@ export class TemporaryFile {
     private readonly disk: Disk,
     readonly path: string,
     mode: number,
-    /** The file has lost its temporary name, or the error prevents that. */
+    /** Called when the file has lost its temporary name, or with the error that prevents that. */
     private readonly onGone: (error: unknown) => void,
   ) {
     this.handle = disk.openSync(path, 'create', mode);
@@ -70,7 +70,7 @@ export class TemporaryFiles {
 
   constructor(private readonly server: Server) {}
 
-  /** The beginnings of the paths of all temporary files. */
+  /** The path prefixes of all temporary files. */
   get prefixes(): string[] {
     return KINDS.map((kind) => this.prefixOf(kind));
   }
@@ -88,7 +88,7 @@ export class TemporaryFiles {
     return file;
   }
 
-  /** The process is about to end. */
+  /** Called when the process is about to exit. */
   removeAll(): void {
     for (const file of this.existing) file.remove();
   }

@@ -33,7 +33,7 @@ export class UnloadedFiles {
     return this.isFile(this.snapshotPath);
   }
 
-  /** Why a start must not take the files of an AOF whose manifest is missing for an empty one; null if they may be set aside. */
+  /** The reason why a start must not treat the files of an AOF without a manifest as an empty AOF; null if they may be set aside. */
   get lostManifestProblem(): string | null {
     const { directory } = this;
     if (!this.isGuarded || this.hasLog) return null;
@@ -51,7 +51,7 @@ export class UnloadedFiles {
     );
   }
 
-  /** The server runs without the AOF that is on its disk. */
+  /** Records that the server runs without the AOF that is on its disk. */
   noteLogUnused(): void {
     if (!this.isGuarded || !this.hasLog) return;
     const { platform, log } = this.server;
@@ -63,7 +63,7 @@ export class UnloadedFiles {
     }
   }
 
-  /** The AOF has the whole dataset again. If a power failure undoes this, a snapshot is only kept needlessly. */
+  /** Records that the AOF has the whole dataset again. If a power failure undoes this, a snapshot is only kept needlessly. */
   noteLogUsed(): void {
     const { platform, log } = this.server;
     try {
@@ -102,7 +102,10 @@ export class UnloadedFiles {
     );
   }
 
-  /** In the order in which they may be removed, so that no start finds the watermark without the manifest, or that without its files. */
+  /**
+   * The AOF's files in a safe order of removal, so that no start finds the watermark without the manifest, or the manifest without its
+   * files.
+   */
   private get logFiles(): string[] {
     const { directory, server } = this;
     const { disk } = server.platform;
@@ -115,7 +118,7 @@ export class UnloadedFiles {
     return [...first.filter((name) => present.includes(name)), ...present.filter(isPart)];
   }
 
-  /** Makes room for one more. @param parent ends with a slash */
+  /** Returns the path for one more file that is set aside, and makes room for it. @param parent ends with a slash */
   private nextPath(parent: string, prefix: string): string {
     const { platform, log } = this.server;
     const numbers = platform.disk

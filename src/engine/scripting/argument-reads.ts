@@ -1,6 +1,6 @@
 /**
- * Finds the arguments that a script reads. It can only measure the others, or pass them to `redis.call`, so they need no Lua string
- * (forwarded-argument.ts). Any use that is not known here counts as a read.
+ * Finds the arguments whose bytes a script reads. The script only measures the other arguments or passes them to `redis.call`, so they need
+ * no Lua string (forwarded-argument.ts). Any use that is not recognized here counts as a read.
  */
 import { parse } from './lua/parser.js';
 import { isStackOverflow } from './lua/stack-overflow.js';
@@ -17,7 +17,7 @@ import { API_NAMES } from './redis-api.js';
 /** The indexes in the list of arguments, from 1. */
 export type ArgumentReads = ReadonlySet<number> | 'all';
 
-/** These give no access to the globals, and load no further code. */
+/** These globals give no access to other globals, and load no further code. */
 const HARMLESS_GLOBALS: ReadonlySet<string> = new Set([
   ...API_NAMES,
   'KEYS',
@@ -119,7 +119,7 @@ class ReadFinder {
     for (const expression of expressions) this.visit(expression);
   }
 
-  /** The script may do anything with the value. */
+  /** Visits an expression whose value the script may use in any way. */
   private visit(expression: Expression): void {
     this.readsAll ||= this.isList(expression);
     switch (expression.kind) {
@@ -161,7 +161,7 @@ class ReadFinder {
     }
   }
 
-  /** The script does not need the bytes of the value. */
+  /** Visits an expression whose bytes the script does not need. */
   private visitUnread(expression: Expression): void {
     if (expression.kind === 'index' && this.isList(expression.object)) this.visit(expression.key);
     else if (expression.kind === 'call' && this.unpacksList(expression))
@@ -193,7 +193,7 @@ class ReadFinder {
   }
 }
 
-/** No large argument is nil or empty. */
+/** Whether a comparison only tests for nil or an empty string, which a large argument never is. */
 function testsPresence({ operator, right }: Expression & { kind: 'comparison' }): boolean {
   const isAbsence = right.kind === 'constant' && (right.value === undefined || right.value === '');
   return isAbsence && (operator === '==' || operator === '~=');

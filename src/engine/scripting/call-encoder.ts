@@ -24,17 +24,20 @@ const DOLLAR = 36;
 const LINE_END_BYTES = 2;
 /** The header and the line end of the longest string. */
 const FRAME_BYTES = '$536870912\r\n\r\n'.length;
-/** These limit the memory of the remembered calls. With a power of two their starts would compete for the same cache lines. */
+/**
+ * These limit the memory of the cached calls. The size is not a power of two, because the calls' starts would then compete for the same
+ * cache lines.
+ */
 const REMEMBERED_CALL_BYTES = 1088;
 const MOST_REMEMBERED_CALLS = 512;
 /** Calls share buffers, because the objects of each buffer are further cache misses. */
 const CALLS_PER_PAGE = 32;
-/** One for each bit of a positive small integer. */
+/** One argument for each bit of a positive V8 small integer. */
 const MOST_COMPARED_WORDS = 30;
 /** An argument that has changed will probably change again, so it is not compared for up to this many calls. */
 const UNCOMPARED_CALLS = 64;
 
-/** The most bytes that the request of these values takes, or -1 if one is neither a string nor a number. */
+/** The maximum size of the request for these values, or -1 if one is neither a string nor a number. */
 export function mostCallBytes(values: readonly LuaValue[], from: number, count: number): number {
   let bytes = LONGEST_HEADER_BYTES + count * FRAME_BYTES;
   for (let i = from; i < from + count; i++) {
@@ -57,7 +60,7 @@ export class EncodedCall {
   private changing = 0;
   private calls = 0;
 
-  /** @param comparedWords how many arguments are remembered */
+  /** @param comparedArgs how many arguments are remembered */
   constructor(
     readonly buffer: Buffer,
     private readonly start: number,
@@ -110,7 +113,7 @@ export class EncodedCall {
 }
 
 export class CallEncoder {
-  /** By call site. */
+  /** The cached calls, by call site. */
   private readonly remembered = new Array<EncodedCall | null>(MOST_REMEMBERED_CALLS).fill(null);
   private page = NO_BYTES;
   private pageUsedBytes = 0;
@@ -125,8 +128,8 @@ export class CallEncoder {
   ) {}
 
   /**
-   * The result is valid until the next call.
-   * @param mostBytes the result of {@link mostCallBytes}
+   * Encodes a call. The result is valid until the next call.
+   * @param maxBytes the result of {@link maxCallBytes}
    * @param site any number that similar calls share
    */
   encode(
@@ -145,10 +148,10 @@ export class CallEncoder {
     return call;
   }
 
-  /** Lets go of a large buffer. */
+  /** Releases a large buffer. */
   clear(): void {
     if (this.large === null) return;
-    // The client still has the request.
+    // The request is cleared, because the client still refers to it.
     this.large.call.request.clear();
     this.large.shared.release();
     this.large = null;

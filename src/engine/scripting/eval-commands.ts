@@ -112,7 +112,7 @@ function evaluate(
     reply.error(found);
     return;
   }
-  // An old master, or its log, sends a script once and then only its SHA-1.
+  // An old master, or its AOF, sends a script once and then only its SHA-1.
   if (client.isTrusted) scripting.cache.keep(found);
   const { engine } = scripting.cache;
   const forwarded = forwardedArguments(client, request, keyCount, found.closure, found.source);

@@ -6,7 +6,7 @@ import { NO_BYTES } from '../../base/resp/byte-ranges.js';
 import { Userdata } from './lua/value.js';
 
 export class ForwardedArgument extends Userdata {
-  /** @param index its place in the script's list of arguments, from 0 */
+  /** @param index the argument's position in the script's list of arguments, from 0 */
   constructor(
     readonly index: number,
     public bytes: Buffer,
@@ -14,7 +14,7 @@ export class ForwardedArgument extends Userdata {
     super('userdata', 'userdata: forwarded argument', bytes.length);
   }
 
-  /** The script outlasts its request. */
+  /** Copies the argument, because the script outlives its request. */
   keep(): void {
     this.bytes = Buffer.from(this.bytes);
   }

@@ -25,9 +25,9 @@ export type ScriptLogLevel = 'debug' | 'verbose' | 'notice' | 'warning';
 
 const LOG_LEVELS: readonly ScriptLogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
 
-/** Indexed by the flags of redis.set_repl: 1 is the append-only log, 2 the replicas. */
+/** Indexed by the flags of redis.set_repl: 1 is the AOF, 2 the replicas. */
 const AUDIENCES: readonly Audience[] = ['nobody', 'log', 'replicas', 'all'];
-/** Valkey's scripts compare it. Valkey has no 7.4, and this server lacks parts of Valkey 8. */
+/** The Valkey version that scripts see and compare. Valkey has no 7.4, and this server lacks parts of Valkey 8. */
 const VALKEY_VERSION = '7.2.6';
 const CONSTANTS: Readonly<Record<string, number | string>> = {
   LOG_DEBUG: 0,

@@ -25,7 +25,7 @@ interface Container {
   readonly kind: 'list' | 'array' | 'map' | 'set' | 'attribute';
   /** The number of missing elements. A pair of a map counts as two. */
   missing: number;
-  /** Of a map: the key whose value is the next element. Of an array: the index of the last element. */
+  /** For a map: the key whose value is the next element. For an array: the index of the last element. */
   key: LuaValue;
   hasKey: boolean;
   /** The value that stands for the complete container: its table, or a table around that. */
@@ -203,7 +203,7 @@ export class ReplyCollector extends OutputBuffer {
   /** Adds a complete element to the innermost container. Without a container the element is the reply. */
   private put(element: LuaValue): void {
     const { innermost: container } = this;
-    // The command runs to its end, so that its changes are whole. The script gets an error instead of the reply.
+    // The command runs to its end, so that its changes are complete. The script gets an error instead of the reply.
     if (this.heap.isExhausted) return;
     if (container === null) {
       this.value = element;

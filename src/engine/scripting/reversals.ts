@@ -1,9 +1,9 @@
 /**
- * The commands that take back a write to a few elements of a large collection. They cost as much as the write, whereas the cost of
- * freezing the collection, and of the next write to it, grows with its size.
+ * The commands that undo a write to a few elements of a large collection. They cost as much as the write, whereas the cost of freezing the
+ * collection, and of the next write to it, grows with its size.
  *
- * A reversal is made before the write, so it must also be right if the write fails or changes nothing. Neither the write nor its
- * reversal may empty the collection, because the key would lose its expire time.
+ * The undo commands are built before the write, so they must also be right if the write fails or changes nothing. Neither the write nor its
+ * undo may empty the collection, because the key would lose its expire time.
  */
 import { RangeQuery, type RangeKind } from '../commands/sorted-sets/ranges.js';
 import type { Entry } from '../../data/keyspace/entry.js';
@@ -25,7 +25,7 @@ export type Reversal = (readonly string[])[];
 /** @param position the index of the key among the arguments */
 type Rule<Subject> = (subject: Subject, request: Request, position: number) => Reversal | null;
 
-/** These limit the memory of a reversal. */
+/** These limit the memory of the undo commands. */
 const MOST_ELEMENTS = 64;
 const LONGEST_ELEMENT_BYTES = 4096;
 
@@ -46,7 +46,7 @@ const RULES = new Map<string, Rule<Entry>>(
     ),
     'hset hmset hsetnx hincrby hincrbyfloat': hashFields(2),
     hdel: hashFields(1),
-    // Scores and options are taken for members, too. That does no harm, and needs no second parser.
+    // Scores and options are treated as members, too. That does no harm, and needs no second parser.
     'zadd zincrby zrem': forType(SORTED_SET, (set, request) =>
       ofArguments(request, 1, (member, start, end) =>
         set.find(request.buffer, start, end) ? ['ZADD', formatDouble(set.score), member] : ['ZREM', member],
@@ -65,7 +65,7 @@ const RULES = new Map<string, Rule<Entry>>(
   }).flatMap(([names, rule]) => names.split(' ').map((name) => [name, rule] as const)),
 );
 
-/** Null if the key needs a copy instead. */
+/** The commands that undo a write; null if the key needs a copy instead. */
 export function reversalOf(name: string, request: Request, position: number, entry: Entry): Reversal | null {
   if (entry.large === null || entry.size <= MOST_ELEMENTS) return null;
   return RULES.get(name)?.(entry, request, position) ?? null;

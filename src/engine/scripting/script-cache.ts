@@ -20,7 +20,7 @@ export interface CachedScript {
   readonly flags: ScriptFlags;
   readonly closure: Closure;
   readonly source: string;
-  /** The script was asked for again since it was compiled, or since eviction has last passed it. */
+  /** Whether the script was requested again since it was compiled, or since eviction last passed it. */
   isUsed: boolean;
 }
 
@@ -33,7 +33,7 @@ const MAXMEMORY_SHARE = 1 / 4;
 const PROCESS_SHARE = 1 / 16;
 /** Redis and Valkey keep this many scripts of EVAL, whatever their size. Here they must fit those shares. */
 const MIN_KEPT_SCRIPTS = 500;
-/** This much stays under pressure, which covers the scripts of usual applications. */
+/** This much is kept even under memory pressure, which covers the scripts of typical applications. */
 const PRESSURE_BYTES = 1024 * 1024;
 /** One eviction frees this share of the memory, because it also empties the caches of recent scripts. */
 const EVICTED_SHARE = 1 / 32;

@@ -90,8 +90,8 @@ export class ScriptClient implements Undoer {
   }
 
   /**
-   * Runs a command of a script and returns its reply, which may be an error. The words of the command are `count` values
-   * from `values[from]` on, and its request takes `mostBytes` at most.
+   * Runs a command of a script and returns its reply, which may be an error. The command's arguments are `count` values from `values[from]`
+   * on, and its request takes at most `maxBytes`.
    */
   call(
     run: ScriptRun,
@@ -225,7 +225,7 @@ function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | 
     case GateRank.ReadOnlyReplica:
       // A replica never refuses PUBLISH, but its gate disconnects a publisher that was looking for the master.
       if (rank === GateRank.ReadOnlyReplica && command.isPubSub) return null;
-      // A script that has written goes on to its end, although these conditions may have changed meanwhile.
+      // A script that has written continues to its end, although these conditions may have changed meanwhile.
       return command.isWrite && !run.hasWritten ? null : 'ignore';
   }
 }

@@ -40,7 +40,7 @@ export class ScriptFlags {
   }
 }
 
-/** The first line of a script or library. Its words take many times its size. */
+/** The maximum length of the first line of a script or library. Splitting it into arguments takes many times its size. */
 export const LONGEST_SHEBANG_BYTES = 1024 * 1024;
 
 const UNDECLARED = new ScriptFlags([], true);

@@ -1,7 +1,6 @@
 /**
- * One execution of a script or function. A quick script runs to its end at once. A script that takes longer than
- * `busy-reply-threshold` is suspended and goes on in slices. Between the slices other clients get -BUSY and can kill
- * the script.
+ * One execution of a script or function. A quick script runs to its end without interruption. A script that takes longer than
+ * `busy-reply-threshold` is suspended and continues in slices. Between the slices other clients get -BUSY and can kill the script.
  */
 import { requestOf } from '../../base/resp/command-writer.js';
 import type { ProtocolVersion } from '../../base/resp/reply-sink.js';
@@ -22,7 +21,7 @@ import type { ScriptOrigin } from './shard-guard.js';
 
 /** The work between two readings of the clock. It takes about a millisecond. */
 const WORK_PER_CLOCK_READ = 20_000;
-/** The longest slice of a suspended script. Other clients get their replies between two slices. */
+/** The maximum slice of a suspended script. Other clients get their replies between two slices. */
 const SLICE_MS = 10;
 /** While other clients wait for the script anyway, fewer pauses let it end sooner. */
 const HOLDING_SLICE_MS = 50;
@@ -41,7 +40,7 @@ export interface ScriptRunParts {
   readonly flags: ScriptFlags;
   /** The script may not write: because of its flags, or because EVAL_RO, EVALSHA_RO or FCALL_RO called it. */
   readonly isReadOnly: boolean;
-  /** The server was above `maxmemory` when the script began. */
+  /** Whether the server was above `maxmemory` when the script began. */
   readonly isOutOfMemory: boolean;
   readonly forwarded: readonly ForwardedArgument[];
   /** Called when the script has ended, with a result or an error. */
@@ -51,7 +50,7 @@ export interface ScriptRunParts {
 
 export class ScriptRun implements ScriptSlots {
   hasWritten = false;
-  /** The script took longer than the threshold, so it runs in slices. */
+  /** Whether the script took longer than the threshold, so that it runs in slices. */
   isSuspended = false;
   /** In cluster mode the slot of the keys that the script has used; -1 before the first key. */
   slot = -1;
@@ -112,7 +111,10 @@ export class ScriptRun implements ScriptSlots {
     return this.parts.engine.scriptClient.call(this, values, from, count, mostBytes);
   }
 
-  /** The system may end a process that grows, and then nobody could tell which script was the reason. */
+  /**
+   * Reports the script's memory to the stall watch, because the system may kill a process that grows, and then nobody could tell which
+   * script was the reason.
+   */
   noteRequest(bytes: number): void {
     const { countedBytes } = this;
     this.baseBytes = Math.min(this.baseBytes, countedBytes);

@@ -88,7 +88,7 @@ export class Scripting implements ScriptHost {
     server.cronTasks.push(() => this.dropLastValues());
   }
 
-  /** The arguments and the result of the last script may be large, and would stay until the next one. */
+  /** Drops the arguments and the result of the last script, which may be large and would otherwise stay until the next one. */
   private dropLastValues(): void {
     if (!this.hasRunSinceCron || this.running !== null) return;
     this.hasRunSinceCron = false;

@@ -1,13 +1,13 @@
 /**
- * Watches a script of a client that reaches a cluster through a proxy, and takes it for one server. A call that needs other shards ends
- * the script, also in `pcall`, and the script's writes are taken back.
+ * Guards the script of a client that reaches a cluster through a proxy, and so sees it as one server. A call that needs other shards aborts
+ * the script, even in `pcall`, and the script's writes are rolled back.
  *
- * That needs a copy of each key before its first write. Large values are only frozen, and only at their first write that has no reversal.
- * Ordinary scripts must not pay for it, so if the source shows that it makes no such call, copies begin with the first write outside the
- * script's own slot.
+ * That needs a copy of each key before its first write. Large values are only frozen, and only at their first write that has no undo
+ * commands. Ordinary scripts must not pay for this, so if the source shows that it makes no such call, copying begins with the first write
+ * outside the script's own slot.
  *
- * While the script's slot moves key by key, copies are always made. A call that may need the other node, or that could not be taken back,
- * postpones the script: its writes are taken back, and the proxy sends it again until the move is over.
+ * While the script's slot migrates key by key, copies are always made. A call that may need the other node, or that could not be rolled
+ * back, postpones the script: its writes are rolled back, and the proxy resends it until the migration is over.
  */
 import type { Entry } from '../../data/keyspace/entry.js';
 import type { DetachedValue } from '../../data/keyspace/value.js';
@@ -28,7 +28,10 @@ import type { Command } from '../server/dispatch/command.js';
 import type { SlotRules, SlotState } from '../server/dispatch/slot-rules.js';
 import { onlyAppends, reversalOf, type Reversal } from './reversals.js';
 
-/** A whole line of comment, a call with the literal name of a command for one shard, and the members of the API that call nothing. */
+/**
+ * Matches the harmless parts of a source: a comment line, a call with the literal name of a single-shard command, and the members of the
+ * API that call nothing.
+ */
 const HARMLESS = new RegExp(
   `^[ \\t]*--[^\\]\\r\\n]*$|\\b(?:redis|server)\\.(?:p?call\\s*\\(\\s*['"](?!(?:${ANY_ALL_SHARD_NAME})['"])\\w+['"]\\s*[,)]|(?!p?call)\\w)`,
   'gim',
@@ -37,7 +40,7 @@ const HARMLESS = new RegExp(
 const REACHES_API = /\b(?:redis|server|_G|getfenv|load|loadstring)\b/;
 /** RESTORE needs the value as a payload, as a text, in its request, and decoded. */
 const COPIES_IN_RESTORE = 4;
-/** Limits the memory of a script's reversals. For more writes than these, freezing is cheap in comparison. */
+/** Limits the memory of a script's undo commands. For more writes than these, freezing is cheap in comparison. */
 const MOST_REVERSING_COMMANDS = 256;
 
 /** A script, or the library of a function. */
@@ -45,13 +48,13 @@ export interface ScriptOrigin {
   readonly source: string;
 }
 
-/** Runs the commands that take writes back. */
+/** Runs the commands that undo writes. */
 export interface Undoer {
   /** Returns false if the command has failed. */
   repair(words: readonly string[]): boolean;
 }
 
-/** A key before the script's first write to it that has no reversal. */
+/** A key as it was before the script's first write to it that has no undo commands. */
 interface Original {
   /** Null if the key did not exist. */
   readonly value: DetachedValue | null;
@@ -62,18 +65,21 @@ interface Original {
 const MISSING: Original = { value: null, sizeBytes: 0, expiresAtMs: null };
 
 const suspicions = new WeakMap<ScriptOrigin, boolean>();
-/** These are postponed at their first call, so that the further attempts write nothing and make no keyspace events. */
+/**
+ * The scripts that were postponed before. They are postponed at their first call, so that further attempts write nothing and cause no
+ * keyspace events.
+ */
 const postponed = new WeakSet<ScriptOrigin>();
 
 export class ShardGuard {
-  /** The script has ended with the error that makes the proxy send it again. */
+  /** Whether the script has ended with the error that makes the proxy resend it. */
   isPostponed = false;
   /** Null while no copies are made. */
   private originals: BytesMap<Original> | null = null;
   private readonly copies: DetachedValue[] = [];
-  /** In the order of the writes. Those of a key precede its copy. */
+  /** The undo commands in the order of the writes. Those of a key precede its copy. */
   private reversals: { readonly key: string; readonly reversal: Reversal }[] = [];
-  /** The ends of large streams before the script's first append. They are older than the copies of their keys. */
+  /** Checkpoints of large streams before the script's first append. They are older than the copies of their keys. */
   private streamEnds: BytesMap<StreamEnd> | null = null;
   private reversingCommands = 0;
   private hasLastingEffects = false;
@@ -115,12 +121,14 @@ export class ShardGuard {
     if (command.isWrite) this.copyKeys(command, request);
     else if (command.mayReplicate && command.isPubSub) this.hasLastingEffects = true;
     if (!isSlotOpen || !this.hasLastingEffects) return null;
-    // Only this call would have such an effect, and it does not run.
+    // Only this call would have a lasting effect, and it does not run.
     this.hasLastingEffects = false;
     return this.postpone();
   }
 
-  /** Called for a command whose keys this node does not serve. Returns the error that ends the script, or null if the script may go on. */
+  /**
+   * Called for a command whose keys this node does not serve. Returns the error that ends the script, or null if the script may continue.
+   */
   onForeignKeys(command: Command, request: Request, error: string): string | null {
     if (this.leavesSlot(command, request)) return this.end(`${error}.`);
     return this.isSlotOpen ? this.postpone() : null;
@@ -130,7 +138,10 @@ export class ShardGuard {
     return this.state === 'migrating' || this.state === 'importing';
   }
 
-  /** Whether the source of the slot may have a key, which is then missing or outdated here. It has looked only for the declared keys. */
+  /**
+   * Whether the source node of the slot may have a key, which is then missing or outdated here. The source has checked only the declared
+   * keys.
+   */
   private mayMissKey({ routingKeys }: Command, request: Request): boolean {
     if (this.state !== 'importing') return false;
     const { request: call } = this.caller;
@@ -160,7 +171,7 @@ export class ShardGuard {
     for (const [key, original] of this.originals ?? [])
       if (!this.restore(key, original)) changed.set(key, true);
     for (const { key, reversal } of this.reversals.toReversed()) {
-      // A reversal is right only for the state that its write has left.
+      // Undo commands are right only for the state that their write has left.
       for (const [name, ...args] of reversal)
         if (!changed.has(key) && !this.undoer.repair([name, key, ...args])) changed.set(key, true);
     }
@@ -212,9 +223,9 @@ export class ShardGuard {
 
   private mayReverse({ expiresAtMs }: Entry): boolean {
     const { propagation, keyspace } = this.caller.server;
-    // The replicas and the log get the reversal, so they need the write.
+    // The replicas and the AOF get the undo commands, so they must have received the write too.
     if (propagation.audience !== 'all' || this.reversingCommands >= MOST_REVERSING_COMMANDS) return false;
-    // Restoring an expire time of this millisecond deletes the key, and a reversal would create it again.
+    // Restoring an expire time of this millisecond deletes the key, and the undo commands would create it again.
     return expiresAtMs === null || expiresAtMs > keyspace.nowMs;
   }
 

@@ -1,31 +1,31 @@
-/** The hooks of a server or sentinel that is a part of `vedette serve` (src/instance/administration/). */
+/** The hooks of a server or sentinel that a member of `vedette serve` manages (src/instance/administration/). */
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from './clients/client.js';
 import type { Command } from './dispatch/command.js';
 
-/** `EX_IOERR`. It tells the member that its server has not crashed, but should wait for the disk. */
+/** `EX_IOERR`. This exit status tells the member that its server has not crashed, but should wait for the disk. */
 export const DISK_ERROR_STATUS = 74;
 
 export interface Administration {
-  /** This master is about to become a replica. */
+  /** Called when this master is about to become a replica. */
   beforeDemotion?(): void;
   /** `--clients-without-password`. Protected mode is off, and AUTH succeeds, because tools and backups send the group's password. */
   readonly isOpenToClients: boolean;
   /** The id of the group's dataset; null if the member has named none. */
   readonly datasetId?: string | null;
-  /** The member's id, which the snapshots that this server saves carry. */
+  /** The member's id, which is stored in the snapshots that this server saves. */
   readonly memberId?: string;
-  /** The member may still have to correct the dataset's clock. */
+  /** Whether expiry is suspended, because the member may still have to correct the dataset's clock. */
   readonly holdsExpiry?: boolean;
-  /** Asked while an automatic rewrite of the AOF is due. Another server of the machine may be rewriting. */
+  /** Whether to defer an automatic AOF rewrite that is due, because another server of the machine may be rewriting. */
   defersRewrite?(): boolean;
-  /** The same for a snapshot that replicas of the group wait for. */
+  /** Whether to defer a snapshot for a full resynchronization, because another server of the machine may be writing one. */
   defersFullSync?(): boolean;
   /** Called before a command is queued or executed. Returns an error text, true if it has postponed the command, or false. */
   intercept(client: Client, command: Command, request: Request): string | boolean;
   /** Whether CONFIG GET leaves out the directive for this client. */
   hides(client: Client, directive: string): boolean;
-  /** The running command has set these users or directives. Its reply is written when the group has the change. */
+  /** Called when the running command has set these users or directives. Its reply is written when the group has the change. */
   acknowledge(
     client: Client,
     kind: 'user' | 'setting',
@@ -34,7 +34,7 @@ export interface Administration {
   ): void;
 }
 
-/** Replies to a command that has set users or directives: at once, or under `vedette serve` when the group has the change. */
+/** Replies to a command that has set users or directives: immediately, or under `vedette serve` when the group has the change. */
 export function acknowledgeChange(
   client: Client,
   kind: 'user' | 'setting',

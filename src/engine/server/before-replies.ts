@@ -1,18 +1,18 @@
 /**
  * Tasks that the server runs before it writes replies, in the order of their ranks.
  *
- * Durable acknowledgement depends on this order. A reply may reach a client only after the write that it acknowledges
- * has been handed to the append-only log and to the replicas' sockets. So a task names its rank, and the order in which
- * the parts of a server are created does not matter.
+ * Durable acknowledgement depends on this order. A reply may reach a client only after the write that it acknowledges has been handed to
+ * the AOF and to the replicas' sockets. So a task names its rank, and the order in which the components of a server are created does not
+ * matter.
  */
 
 /** One rank for each participant, first to last. */
 export enum BeforeRepliesRank {
-  /** Adds the state of the kept messages to the stream. */
+  /** Adds the state of the retained pub/sub messages to the replication stream. */
   KeptMessages = 5,
-  /** Writes the commands of this turn to the append-only log, and with `appendfsync always` holds the replies. */
+  /** Writes the commands of this turn to the AOF, and with `appendfsync always` holds the replies. */
   AppendOnlyLog = 10,
-  /** Notes how long large data have kept this server from reading, before it judges the silence of its peers. */
+  /** Records how long large data have kept this server from reading, before it judges the silence of its peers. */
   BulkWork = 15,
   /** Writes the replication stream to the replicas' sockets. */
   ReplicationStream = 20,

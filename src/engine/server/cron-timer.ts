@@ -1,10 +1,13 @@
-/** Times the periodic work. The server of a member does it less often while no application uses it, because waking up is most of its cost. */
+/**
+ * Schedules the periodic work. A member's server runs it less often while no application uses the server, because waking up is most of an
+ * idle server's cost.
+ */
 import { HEARTBEAT_MS } from '../../failover/durable/times.js';
 import type { Timer, Timers } from '../../base/platform/platform.js';
 
 /** Redis's `hz 10`. */
 export const CRON_MS = 100;
-/** The work that a command leaves, such as an fsync or the sampling of rates, is done after so many runs. */
+/** The follow-up work of a command, such as an fsync or the sampling of rates, is finished after this many runs. */
 const RUNS_BEFORE_REST = 50;
 
 export class CronTimer {
@@ -30,7 +33,7 @@ export class CronTimer {
     this.timer = this.timers.every(intervalMs, () => this.run());
   }
 
-  /** A command has run, or the group has changed. */
+  /** Called when a command has run, or the group has changed. */
   noteUse(): void {
     if (this.isResting) this.start();
     this.unusedRuns = 0;

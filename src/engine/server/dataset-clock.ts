@@ -5,7 +5,10 @@
  */
 import type { Clock } from '../../base/platform/platform.js';
 
-/** Smaller steps and offsets are followed. They include the error of reading two clocks, or a clock over the network. */
+/**
+ * Smaller steps and offsets of the machine's clock are simply followed. They include the error of reading two clocks, or a clock over the
+ * network.
+ */
 export const CLOCK_TOLERANCE_MS = 250;
 
 export class DatasetClock {

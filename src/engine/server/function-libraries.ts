@@ -7,7 +7,7 @@ export interface FunctionLibraries {
   sources(): readonly string[];
   /** Loads all given libraries, or none if one is wrong. Returns the error, or null. */
   restore(sources: readonly string[], policy: RestorePolicy): string | null;
-  /** The error that loading these libraries in place of the present ones would give, or null. Changes nothing. */
+  /** The error that replacing the current libraries with these would give, or null. Changes nothing. */
   check(sources: readonly string[]): string | null;
   /** Removes all libraries. */
   clear(): void;

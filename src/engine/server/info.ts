@@ -1,4 +1,4 @@
-/** The sections of INFO. Each part of the server registers its own. */
+/** The sections of INFO. Each component of the server registers its own. */
 import { oneLine } from '../../base/log/one-line.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 

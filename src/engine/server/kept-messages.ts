@@ -1,6 +1,6 @@
 /**
- * The recent messages of a durable group, from which a proxy gets what a subscriber has missed. src/instance/sessions/messages/ implements
- * them, because the server must not import replication.
+ * The recent pub/sub messages that a durable group retains, so that a proxy can replay what a subscriber has missed.
+ * src/instance/sessions/messages/ implements them, because the server must not import replication.
  */
 import { RANK_NOTICE } from '../../base/resp/message-notices.js';
 import type { Request } from '../../base/resp/request.js';
@@ -8,11 +8,11 @@ import type { Client } from './clients/client.js';
 
 /** A proxy's connection that has sent SESSION LISTEN. */
 export interface Listener {
-  /** It gets no message before SESSION REPLAY. */
+  /** While paused, the listener gets no message until it sends SESSION REPLAY. */
   isPaused: boolean;
-  /** The last place that it was told. */
+  /** The last backlog position that was sent to the listener. */
   place: string;
-  /** The last rank that it was told. */
+  /** The last rank that was sent to the listener. */
   rank: string;
 }
 
@@ -24,13 +24,13 @@ export function takeRankNotice(listener: Listener | null, rank: string): string 
 }
 
 export interface KeptMessages {
-  /** False while no proxy needs them. */
+  /** False while no proxy needs retained messages. */
   readonly isOn: boolean;
-  /** The rank of the message that was kept last; empty if it belongs to no slot. */
+  /** The rank of the last retained message; empty if it belongs to no slot. */
   readonly rank: string;
-  /** Called while {@link isOn}, before PUBLISH or SPUBLISH is propagated. Returns false if the message is not kept. */
+  /** Called while {@link isOn}, before PUBLISH or SPUBLISH is propagated. Returns false if the message is not retained. */
   keepPublished(client: Client, request: Request, isSharded: boolean): boolean;
-  /** The same for a keyspace event. */
+  /** As {@link retainPublished}, for a keyspace event. */
   keepEvent(channel: string, text: string): boolean;
   /** Called before a listener's subscriptions change. */
   beforeChange(client: Client): void;

@@ -1,27 +1,27 @@
 /**
- * Notices that an fsync of the append-only log does not end although the server has to wait for it.
+ * Detects that an fsync of the AOF hangs while the server has to wait for it.
  *
- * Redis blocks in such an fsync, so sentinels and other nodes see a failure. Here the event loop goes on, and the server has to
- * show the failure itself. The timeouts of the deciders begin only then, so a slow disk causes no failover that it would not
- * cause in Redis.
+ * Redis blocks in such an fsync, so sentinels and other nodes see a failure. Here the event loop continues, and the server has to show the
+ * failure itself. The timeouts of the failure detectors begin only then, so a slow disk causes no failover that it would not cause in
+ * Redis.
  */
 import type { Logger } from '../../base/log/logger.js';
 import { CRON_MS } from './cron-timer.js';
 
-/** Longer than the period of a sentinel's PING, so that one is answered during each of many slow fsyncs. */
+/** Longer than the period of a sentinel's PING, so that one PING gets its reply during each of many slow fsyncs. */
 const STALL_MS = 2000;
-/** After a standstill of the process the end of the fsync may be waiting to be read, so a long gap counts only in part. */
+/** After the process was frozen, the completion of the fsync may be waiting to be read, so a long gap counts only in part. */
 const LONGEST_GAP_MS = STALL_MS / 2;
-/** No disk that works needs this time for an fsync. */
+/** No working disk needs this long for an fsync. */
 const OVERDUE_MS = 10_000;
-/** Without writes there are no fsyncs, and the last ones tell nothing about the disk after this time. */
+/** Without writes there are no fsyncs, and after this time the last ones say nothing about the disk. */
 const REMEMBERED_MS = 60_000;
 
 export class LogStall {
   /** Called when a stall begins or ends. */
   readonly listeners: (() => void)[] = [];
   isStalled = false;
-  /** An fsync does not end. That stops nothing while no reply waits for it, but this server could not save a vote. */
+  /** Whether an fsync hangs. That blocks nothing while no reply waits for it, but this server could not save a vote. */
   isOverdue = false;
   private runningSinceMs: number | null = null;
   private waitedMs = 0;
@@ -29,7 +29,7 @@ export class LogStall {
   private runningMs = 0;
   /** The durations of the last three fsyncs, as far as the periodic work has seen them. */
   private readonly durationsMs = [0, 0, 0];
-  /** The last look during the present wait; null without a wait. */
+  /** The time of the last check during the current wait; null without a wait. */
   private lookedAtMs: number | null = null;
   private readonly postponed: (() => void)[] = [];
 
@@ -43,7 +43,7 @@ export class LogStall {
 
   /** Periodic work during any fsync. */
   noteRunning(nowMs: number): void {
-    // A long command delays the news of the end, and that is not the fault of the disk.
+    // A long command delays the notice of the fsync's completion, and that is not the fault of the disk.
     if (this.runningSinceMs !== null) this.runningMs += Math.min(nowMs - this.seenRunningAtMs, CRON_MS);
     this.seenRunningAtMs = nowMs;
     this.runningSinceMs ??= nowMs;
@@ -60,7 +60,7 @@ export class LogStall {
     for (const listener of this.listeners) listener();
   }
 
-  /** An fsync has ended. */
+  /** Called when an fsync has completed. */
   noteProgress(): void {
     this.durationsMs.shift();
     this.durationsMs.push(this.runningMs);
@@ -76,7 +76,7 @@ export class LogStall {
     for (const listener of this.listeners) listener();
   }
 
-  /** Calls back at the end of the stall; at once without one. Keeps the order of the calls. */
+  /** Calls back at the end of the stall, or immediately if there is none. Keeps the order of the calls. */
   afterwards(run: () => void): void {
     if (this.isStalled) this.postponed.push(run);
     else run();

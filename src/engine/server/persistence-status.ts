@@ -16,7 +16,7 @@ export interface LoadingProgress {
 
 export class PersistenceStatus {
   loading: LoadingProgress | null = null;
-  /** A replica has discarded its keys and has not loaded new ones. Its files must not be replaced. */
+  /** Whether a replica has discarded its keys and has not loaded new ones. Its files must then not be replaced. */
   isDatasetLost = false;
   /** Number of keys that the running save has written, and their total. */
   saveKeysProcessed = 0;
@@ -48,7 +48,7 @@ export class PersistenceStatus {
   aofCurrentSizeBytes = 0;
   aofBaseSizeBytes = 0;
   aofNextRewriteBytes = 0;
-  /** Null if the system does not tell. */
+  /** The free space on the AOF's disk; null if the system does not report it. */
   aofDiskFreeBytes: number | null = null;
   aofBufferedBytes = 0;
   aofPendingSyncs = 0;

@@ -1,4 +1,4 @@
-/** Follows long work, such as a load: estimates the time that is left, and logs it now and then. */
+/** Tracks long work, such as a load: estimates the remaining time, and logs it periodically. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Clock } from '../../base/platform/platform.js';
 
@@ -16,7 +16,7 @@ export class Progress {
   private older: Sample;
   private newer: Sample;
 
-  /** @param activity the beginning of the lines in the log */
+  /** @param activity the prefix of the log lines */
   constructor(
     private readonly clock: Clock,
     private readonly log: Logger,
@@ -25,7 +25,7 @@ export class Progress {
     this.older = this.newer = { atMs: clock.monotonicMs(), share: 0 };
   }
 
-  /** -1 while that is unknown. */
+  /** The estimated remaining seconds; -1 while that is unknown. */
   get secondsLeft(): number {
     const { share, older } = this;
     if (share <= older.share) return -1;

@@ -16,14 +16,14 @@ export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 
 /** Where a message comes from. That decides which clients of proxies get it. */
 export const enum Origin {
-  /** It is among the kept messages of this server. */
+  /** The message is among this server's retained messages. */
   Kept,
   Unkept,
-  /** Another master of the cluster has published it. A proxy that subscribes there too gets it from that master. */
+  /** Another master of the cluster has published the message. A proxy that subscribes there too gets it from that master. */
   OtherMaster,
-  /** It is the event of a key that moves between nodes. The clients of a cluster's proxy see one server. */
+  /** The message is the event of a key that migrates between nodes. The clients of a cluster's proxy see one server. */
   Move,
-  /** It is a step of a failover, on one of Sentinel's channels. */
+  /** The message is a step of a failover, on one of Sentinel's channels. */
   Failover,
 }
 
@@ -38,14 +38,16 @@ const NO_CLIENTS: ReadonlySet<Client> = new Set();
 export class PubSub {
   /** Counts the calls of PUBLISH and SPUBLISH, so that a session can tell whether a script has published. */
   publishedCount = 0;
-  /** Null on a sentinel. */
+  /** The retained messages; null on a sentinel. */
   kept: KeptMessages | null = null;
-  /** The channels of this server's group. Empty on a plain server. A pattern that begins with a wildcard gets no message of the group. */
+  /**
+   * The internal channels of this server's group. Empty on a plain server. A pattern that begins with a wildcard gets no message from them.
+   */
   ownChannels: readonly string[] = [];
   readonly channels: SubscriberMap = new BytesMap();
   readonly patterns: SubscriberMap = new BytesMap();
   readonly shardChannels: SubscriberMap = new BytesMap();
-  /** Parts of this server that read the messages of a channel. */
+  /** Components of this server that read the messages of a channel. */
   private readonly observers = new Map<string, (message: string) => void>();
 
   /** Subscribes a client and writes the confirmation. */
@@ -123,7 +125,7 @@ export class PubSub {
     let patterns = matchingPatterns(this.patterns.keys(), channel);
     if (this.ownChannels.length > 0 && (origin === Origin.Failover || this.ownChannels.includes(channel)))
       patterns = patternsThatName(patterns, channel);
-    // A replay on another server must have the same order.
+    // Patterns are sorted, because a replay on another server must have the same order.
     if (origin === Origin.Kept && patterns.length > 1) patterns.sort();
     for (const pattern of patterns) {
       for (const client of this.patterns.get(pattern) ?? NO_CLIENTS) {
@@ -164,7 +166,7 @@ export class PubSub {
     return this.channels.get(channel)?.size ?? 0;
   }
 
-  /** Calls a part of this server for each message to a channel. */
+  /** Calls a component of this server for each message to a channel. */
   observe(channel: string, observer: (message: string) => void): void {
     this.observers.set(channel, observer);
   }
@@ -223,7 +225,7 @@ function deliver(
   if (fence !== null && origin === Origin.Move) return false;
   if (fence !== null && origin === Origin.OtherMaster && (listener !== null || isEventChannel(channel)))
     return false;
-  // It gets the message with its replay.
+  // A paused listener gets the message with its replay.
   if (listener?.isPaused === true) return true;
   const notice =
     origin === Origin.Kept ? takeRankNotice(listener, client.server.pubsub.kept?.rank ?? '') : UNKEPT_NOTICE;

@@ -91,7 +91,7 @@ export interface ServerParts {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: Logger;
-  /** INFO and HELLO show it. */
+  /** The server's mode, as INFO and HELLO show it. */
   readonly mode: 'standalone' | 'sentinel' | 'cluster';
 }
 
@@ -192,13 +192,13 @@ export class Server {
   steadyNowMs = 0;
   readonly steadyClock: SteadyClock;
   readonly datasetClock: DatasetClock;
-  /** Whether expired keys that no client asks for are not deleted yet. Replication sets this function. */
+  /** Whether expired keys that no client accesses must not be deleted yet. Replication sets this function. */
   keepsExpiredKeys: () => boolean = () => false;
-  /** A migration owns the dataset, so this server neither expires nor evicts keys. */
+  /** Whether a migration owns the dataset, so that this server neither expires nor evicts keys. */
   isMigrating = false;
   /** Offset of the replication stream after the last propagated unit. Replication updates it. */
   replicationOffset = 0;
-  /** Number of bytes given to the append-only log since the start. The log updates it. */
+  /** Number of bytes given to the AOF since the start. The AOF updates it. */
   logPosition = 0;
   /**
    * A command that takes at least this long goes to the slow log or to the latency monitor. Infinity: both are off.
@@ -207,7 +207,7 @@ export class Server {
   /** A command with a larger request or reply goes to COMMANDLOG. */
   largeRequestBytes = Infinity;
   largeReplyBytes = Infinity;
-  /** Keys are evicted by the time of their last change, so reads leave their access marks alone. */
+  /** Whether keys are evicted by the time of their last change, so that reads leave their access marks alone. */
   marksOnlyWrites = false;
   /** `proto-max-bulk-len` and `client-query-buffer-limit`. They are copied here because every read needs them. */
   maxBulkBytes = 0;
@@ -222,19 +222,22 @@ export class Server {
   onStandstill: () => void = () => undefined;
   /** DEBUG PAUSE-CRON: periodic work is stopped. */
   cronPaused = false;
-  /** DEBUG subcommands that other parts register (RELOAD, LOADAOF and others), by lower-case name. */
+  /** DEBUG subcommands that other components register (RELOAD, LOADAOF and others), by lower-case name. */
   readonly debugSubcommands = new Map<string, CommandHandler>();
 
   /** Tasks that run before replies are written. */
   readonly beforeReplies = new BeforeReplies();
   readonly cronTimer: CronTimer;
-  /** Periodic tasks. They run ten times a second, unless the timer rests. */
+  /** Periodic tasks. They run ten times a second, unless the server is idle. */
   readonly cronTasks: ((nowMs: number) => void)[] = [];
   /** Called after FLUSHALL has emptied the keyspace. A save that is running is then useless. */
   readonly flushAllListeners: (() => void)[] = [];
-  /** Called when the dataset may have a change that cannot be propagated. Replicas and the log then need a new copy. */
+  /**
+   * Called when the dataset may have a change that cannot be propagated. Replicas then need a full resynchronization, and the AOF a
+   * rewrite.
+   */
   readonly divergenceListeners: (() => void)[] = [];
-  /** Called when the server is closed, so that the parts free their files, timers and connections. */
+  /** Called when the server is closed, so that the components free their files, timers and connections. */
   readonly closeListeners: (() => void)[] = [];
   readonly clientCloseListeners: ((client: Client) => void)[] = [];
 
@@ -391,9 +394,8 @@ export class Server {
   }
 
   /**
-   * Writes a client's output at once, for a pipeline with large replies. The tasks before replies run first. If the
-   * client has an output limit, the output stays in its buffer, so that the limit is checked before anything is
-   * sent.
+   * Writes a client's output immediately, for a pipeline with large replies. The tasks before replies run first. If the client has an
+   * output limit, the output stays in its buffer, so that the limit is checked before anything is sent.
    */
   flushEarly(client: Client): void {
     if (client.isStalled || this.clients.isOutputLimited(client)) {
@@ -478,7 +480,7 @@ export class Server {
       this.beginTurn();
       for (const client of resuming) client.resume();
     }
-    // Keys can also expire when a part other than a command reads them.
+    // Keys can also expire when a component reads them outside of a command.
     if (!this.propagation.isEmpty && !this.dispatcher.isExecuting) this.propagation.endUnit(true);
     this.tracking.broadcast();
     this.beforeReplies.run();

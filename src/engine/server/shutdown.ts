@@ -1,9 +1,9 @@
 /**
  * The shutdown of a server, by SHUTDOWN or by a signal.
  *
- * First it waits for parts that need time (replicas that lag behind), with writes paused. Then each part does its
- * final work, such as saving, and may refuse. Then {@link Shutdown.exit} ends the server. Before that a shutdown
- * can be aborted, and a refusal leaves the server running as before.
+ * First it waits for components that need time (replicas that lag behind), with writes paused. Then each component does its final work,
+ * such as saving, and may refuse. Then {@link Shutdown.exit} stops the server. Before that a shutdown can be aborted, and a refusal leaves
+ * the server running as before.
  */
 import type { ShutdownOption } from '../../base/config/special-types.js';
 import type { Logger } from '../../base/log/logger.js';
@@ -23,22 +23,22 @@ export interface ShutdownOptions {
   readonly failover?: boolean;
 }
 
-/** The options for the words of SHUTDOWN, `shutdown-on-sigterm` or `shutdown-on-sigint`. */
+/** The options for the arguments of SHUTDOWN, `shutdown-on-sigterm` or `shutdown-on-sigint`. */
 export function shutdownOptionsOf(words: readonly ShutdownOption[]): ShutdownOptions {
   const has = (word: ShutdownOption): boolean => words.includes(word);
   const save = has('save') ? 'save' : has('nosave') ? 'nosave' : 'default';
   return { save, now: has('now'), force: has('force'), safe: has('safe'), failover: has('failover') };
 }
 
-/** A part of the server that takes part in its shutdown. Each part writes its own log lines. */
+/** A component of the server that takes part in its shutdown. Each component writes its own log lines. */
 export interface ShutdownParticipant {
   /** Whether the server can exit without loss of data. Called at the start, and again by {@link Shutdown.recheck}. */
   isReady?(options: ShutdownOptions): boolean;
-  /** Called when the wait begins, so that the part can finish sooner. */
+  /** Called when the wait begins, so that the component can finish sooner. */
   waitingStarted?(options: ShutdownOptions): void;
-  /** Called during that wait, whenever a part may have become ready. */
+  /** Called during the wait, whenever a component may have become ready. */
   waitingGoesOn?(options: ShutdownOptions): void;
-  /** Whether the part only prepares so far. Writes go on until no part does. */
+  /** Whether the component is still only preparing. Writes continue until no component is. */
   isPreparing?(): boolean;
   /** Called after the wait, to log its result before the final work. */
   report?(options: ShutdownOptions): void;
@@ -60,8 +60,8 @@ export interface ShutdownContext {
    */
   readonly mustNotSave: () => boolean;
   /**
-   * True if a shutdown by signal must wait, because periodic work is paused, an unfinished command has changed a
-   * part of the dataset, or the loaded log is not open yet and so cannot be synced.
+   * True if a shutdown by signal must wait, because periodic work is paused, an unfinished command has changed a part of the dataset, or
+   * the loaded AOF is not open yet and so cannot be synced.
    */
   readonly mustWait: () => boolean;
   readonly name: 'Redis' | 'Sentinel';
@@ -95,7 +95,7 @@ export class Shutdown {
     return this.running !== null || this.scheduled !== null;
   }
 
-  /** The final work has begun. */
+  /** Whether the final work has begun. */
   get isFinishing(): boolean {
     return this.running?.phase === 'finishing';
   }
@@ -106,8 +106,8 @@ export class Shutdown {
   }
 
   /**
-   * Requests a shutdown as signals do. It begins at once, or with the first periodic work after {@link
-   * ShutdownContext.mustWait} has become false. Before that it can be aborted.
+   * Requests a shutdown as signals do. It begins immediately, or with the first periodic work after {@link ShutdownContext.mustWait} has
+   * become false. Before that it can be aborted.
    */
   schedule(options: ShutdownOptions): void {
     this.scheduled = options;
@@ -152,7 +152,7 @@ export class Shutdown {
     log.notice('Waiting for replicas before shutting down.');
   }
 
-  /** Called when a part may have become ready. */
+  /** Called when a component may have become ready. */
   recheck(): void {
     if (this.running === null || this.running.phase === 'finishing') return;
     for (const participant of this.participants) participant.waitingGoesOn?.(this.running.options);

@@ -1,4 +1,4 @@
-/** The addresses at which the members of a durable group ask each other. An answer counts for the id in it. */
+/** The addresses at which the members of a durable group poll each other. A response is attributed to the id in it, not to the address. */
 import {
   allMembers,
   formatAddress,
@@ -16,7 +16,7 @@ export function hasAddress(list: readonly MemberAddress[], address: MemberAddres
   return list.some((each) => isSameAddress(each, address));
 }
 
-/** The other voters that an operator wants. */
+/** The addresses of the other voters as configured: `durable-peers` and `durable-witness`. */
 export function listedAddresses({
   peers,
   witness,
@@ -39,7 +39,7 @@ export function bestAddress(record: GroupRecord, member: GroupMember): MemberAdd
   return bestAddressAmong(allMembers(record), member);
 }
 
-/** Whether a candidate would ask both of these members at one address. */
+/** Whether a candidate would poll both members at the same address. */
 export function areAskedAlike(members: readonly GroupMember[], a: GroupMember, b: GroupMember): boolean {
   return isSameAddress(bestAddressAmong(members, a), bestAddressAmong(members, b));
 }
@@ -68,18 +68,17 @@ export function addressesOf(
 }
 
 /**
- * The local addresses of these members. Such an address can also lead to a server of another group, which must not be
- * asked for a promise.
+ * The local addresses of these members. A local address can also lead to a server of another group, which must not be sent a vote request.
  */
 export function localAddressesOf(members: readonly GroupMember[]): readonly MemberAddress[] {
   return members.flatMap(({ local }) => local ?? []);
 }
 
 /**
- * Whether a server has taken the place of a member, so that the member cannot be alive any more.
+ * Whether a server has replaced a member, so that the member cannot be alive any more.
  *
  * The same address in the master's view proves nothing, because two live servers behind a proxy have that too.
- * @param askedAddress an address at which the server has answered
+ * @param polledAddress an address at which the server has responded
  * @param peerHost the IP address behind that address
  */
 export function hasTakenPlace(
@@ -102,7 +101,7 @@ export function hasTakenPlace(
   return isName && peerHost === own.host && own.port === old.local.port;
 }
 
-/** Whether each member has an address of its own, so that a candidate can ask all of them. */
+/** Whether each member has a distinct address, so that a candidate can poll all of them. */
 export function haveOwnAddresses(record: GroupRecord): boolean {
   const addresses = record.members.map((member) => formatAddress(bestAddress(record, member)));
   return new Set(addresses).size === addresses.length;

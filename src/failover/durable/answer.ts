@@ -1,6 +1,6 @@
 /**
- * The description that a server gives of itself, and its text. It is the reply to a candidate, and the introduction of
- * a replica and its master in the handshake. A reader ignores the fields that it does not know.
+ * The status that a server of a durable group reports about itself, and its wire format. The status is the response to a candidate's poll,
+ * and a replica and its master exchange it in the handshake, as their introductions. A reader ignores the fields that it does not know.
  */
 import * as v from 'valibot';
 import { PROTOCOL_VERSION } from '../protocol-version.js';
@@ -28,7 +28,7 @@ import {
   validItems,
 } from './shapes.js';
 
-/** A group that its master has ended in this term, because durable mode was switched off. */
+/** A group that its master dissolved in `term`, because durable mode was switched off. */
 export interface DissolvedGroup {
   readonly group: MemberId;
   readonly term: Term;
@@ -36,27 +36,27 @@ export interface DissolvedGroup {
 
 export interface GroupAnswer {
   readonly id: MemberId;
-  /** The server ignores masters of earlier terms. */
+  /** The latest term that the server has voted for. It ignores masters of earlier terms. */
   readonly promised: Term;
   /** The server is a master that leads in the promised term. */
   readonly isMaster: boolean;
   /** The server is a replica with a link to its master. */
   readonly isFollowing: boolean;
-  /** The latest record that the server knows; null if it is in no group. */
+  /** The latest membership record that the server knows; null if it is in no group. */
   readonly record: GroupRecord | null;
-  /** The place of the server's dataset. */
+  /** The position of the server's dataset in the group's history. */
   readonly history: HistoryPosition;
-  /** The remaining time of the lease that the server has given to its master. */
+  /** The remaining time of the read lease that the server has granted to its master. */
   readonly boundForMs: number;
-  /** The lease that the server needs from its replicas as a master. */
+  /** The read lease that the server needs from its replicas when it is the master. */
   readonly leaseMs?: number;
   /** `replica-priority`; 0 if the server must not take over. */
   readonly priority?: number;
-  /** Its `availability-zone` is its `durable-preferred-zone`. */
+  /** The server's `availability-zone` equals its `durable-preferred-zone`. */
   readonly isInPreferredZone?: boolean;
-  /** `durable-handicap`, unless it is 0. */
+  /** The election penalty (`durable-handicap`); absent if it is 0. */
   readonly handicap?: number;
-  /** A consistency check has found that its data differ from those of the majority. It leads only as a last resort. */
+  /** A consistency check has found that the server's data differ from those of the majority. The server leads only as a last resort. */
   readonly isOutvoted?: boolean;
   /** All ids that the server has given up, the latest first. */
   readonly formerIds: readonly MemberId[];
@@ -69,46 +69,46 @@ export interface GroupAnswer {
   /** The server has discarded its dataset, and loads a snapshot. */
   readonly isLoading?: boolean;
   readonly isWitness?: boolean;
-  /** The connection of the record's master to this witness is open. */
+  /** Only from a witness: its connection from the master that the record names is open. */
   readonly isMasterConnected?: boolean;
-  /** The last `syncedOffset` that the master of the record has told this witness (voter.ts). */
+  /** The last `syncedOffset` that the record's master has sent to this witness (voter.ts). */
   readonly masterSyncedOffset?: number;
-  /** The witness has got another job, and votes only until the group can spare it. */
+  /** The witness has been assigned another role, and votes only until the group can do without it. */
   readonly isLeaving?: boolean;
   /** The server has no keys. */
   readonly isEmpty?: boolean;
-  /** The server has keys and no record. They come from another server, and not from the files of a member. */
+  /** The server has keys but no membership record. The keys were replicated from another server, not loaded from a member's files. */
   readonly hasCopiedData?: boolean;
-  /** The server cannot write its file or its log, so it cannot vote. */
+  /** The server cannot write its group file or its AOF, so it cannot vote. */
   readonly cannotSave?: boolean;
-  /** The time that the server usually needs to write its file, if its disk is slow. */
+  /** The usual duration of a write of the server's group file; present only if its disk is slow. */
   readonly slowSaveMs?: number;
   /** The server has the role of master, and campaigns by itself while it does not lead. */
   readonly isIncumbent?: boolean;
-  /** The server has the role of master, and cannot acknowledge writes or has stepped down for that. No candidate waits for it. */
+  /** The server has the role of master but cannot acknowledge writes, or has stepped down for that reason. No candidate waits for it. */
   readonly isUnable?: boolean;
   /** The server is a cluster node that has lost its nodes.conf, and does not campaign. */
   readonly isStray?: boolean;
-  /** The server was ordered to lead a moment ago, and has refused because another member has more of the data. */
+  /** The server recently refused a requested promotion, because another member has more of the data. */
   readonly wasBehind?: boolean;
   /** The id of the master that last introduced itself at the address that this replica follows. */
   readonly masterId?: MemberId;
-  /** The server knows of no working master. A cluster node says what its failure detector holds. */
+  /** The server knows of no working master. A cluster node reports the verdict of its failure detector. */
   readonly hasLostMaster?: boolean;
-  /** In the introduction of a replica: the address that it sees itself. */
+  /** In a replica's handshake: the replica's address as it sees it locally. */
   readonly local?: MemberAddress;
-  /** In the introduction of a replica: the address to which it has connected. */
+  /** In a replica's handshake: the address to which the replica has connected. */
   readonly masterAddress?: MemberAddress;
-  /** In the introduction of a replica: `durable-peers` and `durable-witness`. */
+  /** In a replica's handshake: `durable-peers` and `durable-witness`. */
   readonly listed?: readonly MemberAddress[];
-  /** From the replica or the witness of a member of `vedette serve` that knows rules 3. */
+  /** The member name and desired membership, from a replica or witness under `vedette serve`. */
   readonly declaration?: Declaration;
   readonly dissolved?: readonly DissolvedGroup[];
-  /** The addresses of the candidates that have asked this server, and of the replicas to which it had no master to offer. */
+  /** Address hints: the candidates that have polled this server, and the replicas to which it had no master to offer. */
   readonly visitors?: readonly MemberAddress[];
 }
 
-/** An answer with an unsupported version is refused before it reaches the state machine. */
+/** A status as received from a peer. One with an unsupported protocol version is rejected before it reaches the state machine. */
 export interface ReceivedAnswer extends GroupAnswer {
   readonly protocol: number;
 }
@@ -190,7 +190,7 @@ const answerShape = v.object({
   dissolved: lenient(validItems(v.object({ group: memberIdShape, term: termShape }))),
 });
 
-/** Null for any text that {@link formatAnswer} does not write. */
+/** Null for any text that {@link formatVoterStatus} does not write. */
 export function parseAnswer(text: string): ReceivedAnswer | null {
   const fields = decodeJson(text, answerShape);
   if (fields === null) return null;
@@ -203,7 +203,7 @@ export function parseAnswer(text: string): ReceivedAnswer | null {
   });
 }
 
-/** `offset` is a place in the term of the record. So a history of another term has a field of its own. */
+/** The field `offset` is a position in the record's term, so a history of another term goes into `olderHistory`. */
 function writtenPlace(history: HistoryPosition, record: GroupRecord | null): object {
   if (record !== null && compareTerms(history.term, record.term) === 0) return { offset: history.offset };
   return { offset: 0, olderHistory: history.offset === 0 ? undefined : writtenHistory(history) };

@@ -1,8 +1,8 @@
 /**
- * One attempt of this server to become the master of its durable group. succession.ts has the rule.
+ * One attempt of this server to become the master of its durable group. succession.ts has the rule for winning.
  *
- * In the pre-vote the members answer without a promise, so that a candidate without a chance disturbs no master. In the
- * vote the candidate and the members promise to ignore all masters before the candidate's term.
+ * In the pre-vote the members respond without a promise, so that a hopeless candidate disturbs no master. In the vote the candidate and the
+ * members promise to ignore all masters of terms before the candidate's.
  */
 import type { GroupAnswer } from './answer.js';
 import { savingDelayMs } from './disk-pace.js';
@@ -34,31 +34,31 @@ export interface Victory {
   readonly record: GroupRecord;
   readonly manner: SuccessionManner;
   readonly voters: readonly MemberId[];
-  /** The addresses of other members at which the candidate itself has answered. */
+  /** The recorded addresses of other members that turned out to lead back to the candidate. */
   readonly ownAddresses: readonly MemberAddress[];
 }
 
 export interface Defeat {
   readonly kind: 'lost';
   readonly why: SuccessionRefusal;
-  /** A leading master that has answered. */
+  /** A leading master that responded to the poll; null if there was none. */
   readonly master: AddressedAnswer | null;
-  /** The server that the refusal `behind` names. */
+  /** For the refusal `behind`: the server that is ahead of the candidate. */
   readonly ahead?: AddressedAnswer;
 }
 
 export type Outcome = Victory | Defeat;
 
 type PreVote = { readonly kind: 'pre-vote'; readonly poll: Poll };
-/** The candidate saves its own promise, in `revision`, while the members answer. */
+/** The vote phase. The candidate persists its own promise, in `revision`, while the members respond. */
 type Vote = {
   readonly kind: 'vote';
   readonly poll: Poll;
   readonly term: Term;
   readonly revision: number;
-  /** The addresses that have answered a complete pre-vote; null if the candidate has not waited for its end. */
+  /** The addresses that responded to a complete pre-vote; null if the candidate did not wait for its end. */
   readonly reachable: readonly MemberAddress[] | null;
-  /** The candidate keeps these from the pre-vote, because the vote does not ask all servers. */
+  /** Carried over from the pre-vote, because the vote does not poll all servers. */
   readonly circumstances: Circumstances;
 };
 /** Enough members have voted, but the old master may answer reads until its lease ends. */
@@ -82,7 +82,7 @@ export class Candidacy {
     private readonly random: GroupRandom,
     readonly campaign: Campaign,
     record: GroupRecord,
-    /** The promise of a replica that the record does not name, and that is therefore not asked. */
+    /** The promised term of a replica that is not polled, because the membership record does not name it. */
     private readonly replicaPromise: Term = NO_TERM,
   ) {
     this.#search = new MemberSearch(member, record);
@@ -92,7 +92,7 @@ export class Candidacy {
     return 'untilMs' in this.#phase ? this.#phase.untilMs : Infinity;
   }
 
-  /** The server only asks. It has disturbed no other server yet. */
+  /** Whether the candidacy is still in its pre-vote, and so has disturbed no other server yet. */
   get isTentative(): boolean {
     return this.campaign.isTentative && (this.#phase.kind === 'backoff' || this.#phase.kind === 'pre-vote');
   }
@@ -107,7 +107,7 @@ export class Candidacy {
     }
   }
 
-  /** The voters for whose lack this attempt has just ended; null after any other outcome. */
+  /** The voters whose absence has just ended this attempt; null after any other outcome. */
   lacking(step: Step, outcome: Outcome): Wait | null {
     const phase = this.#phase;
     if (outcome.kind === 'won' || !('poll' in phase)) return null;
@@ -141,7 +141,7 @@ export class Candidacy {
     const search = this.#search;
     const answers = this.#answers(step, poll);
     const [own, ...others] = answers;
-    // In a small group the candidate's own answer is enough. It still gives another master the chance to answer.
+    // In a small group the candidate's own vote is enough. It still gives another master the chance to respond.
     if (others.length === 0 && poll.failures === 0 && !poll.isComplete) return null;
     const peers = others.filter((other) => !isOtherGroup(own, other));
     const master = peers.find((peer) => peer.isMaster && campaign.yieldsTo(own, peer));
@@ -170,7 +170,7 @@ export class Candidacy {
       this.#beginPreVote(step);
       return null;
     }
-    // If every copy may have lost writes, a replica that is no member may still have them.
+    // If every responding server may have lost writes, a replica that is not a member may still have them.
     const mayFindMore = answers.every(({ isRecovering }) => isRecovering === true);
     if (search.learnsOfMembers(step, decision.record) || (mayFindMore && search.takesHints(step, answers))) {
       this.#beginPreVote(step);
@@ -179,7 +179,7 @@ export class Candidacy {
     const objection = campaign.objection(step, tally);
     if (objection === 'wait') return null;
     if (objection !== null) {
-      // Declaring the master lost can take more members than the vote. The missing ones may have new addresses.
+      // Declaring the master lost can take more members than the vote. The missing members may have new addresses.
       const lacksMembers = poll.isComplete && search.lacksMembers(peers);
       if (!lacksMembers || !search.takesHints(step, [own, ...peers])) return objection;
       this.#beginPreVote(step);
@@ -267,7 +267,10 @@ export class Candidacy {
     }
   }
 
-  /** The candidate's own answer comes first. The address of another member can lead back to the candidate. */
+  /**
+   * The statuses of all responders, the candidate's first. Responses from the candidate itself are dropped, because another member's
+   * address can lead back to it.
+   */
   #answers({ facts }: Step, poll: Poll): GroupAnswer[] {
     const others = poll.answers.map(({ answer }) => answer).filter(({ id }) => !this.member.isOwn(id));
     return [{ isMaster: false, ...this.member.describe(facts) }, ...others];

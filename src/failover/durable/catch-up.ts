@@ -1,8 +1,8 @@
 /**
- * When a candidate copies the last writes from the replica that has them. That replica may be unable to take over itself: it has
- * `replica-priority 0`, or it does not reach most masters of its cluster. Both would wait for ever otherwise.
+ * Decides when a candidate fetches the latest writes from the replica that has them. That replica may be unable to take over itself: it has
+ * `replica-priority 0`, or it cannot reach most masters of its cluster. Without the catch-up both would wait for ever.
  *
- * A longer history has every write of a shorter one that a master can have acknowledged. So a whole copy stays whole.
+ * A longer history has every write of a shorter one that a master can have acknowledged, so an intact server stays intact.
  */
 import type { GroupRecord } from './group-record.js';
 import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
@@ -14,7 +14,7 @@ import type { VoterState } from './voter-state.js';
 export class CatchUp {
   /** The longer history that last cost this server an election, and since when it has not grown. */
   #seen: { readonly history: HistoryPosition; readonly sinceMs: number } | null = null;
-  /** The other replica's record, and this copy's state, at the last order. */
+  /** The other replica's membership record, and this server's state, when the last catch-up started. */
   #ordered: {
     readonly record: GroupRecord;
     readonly wasWhole: boolean;
@@ -23,7 +23,7 @@ export class CatchUp {
 
   constructor(private readonly member: VoterState) {}
 
-  /** This server has lost an election because of the one that is `ahead`. */
+  /** This server has lost an election because the server `ahead` has a longer history. */
   noteDefeat(step: Step, ahead: AddressedAnswer): void {
     const { nowMs, facts, policy, actions } = step;
     const { address, answer } = ahead;
@@ -40,7 +40,7 @@ export class CatchUp {
       this.#seen = { history, sinceMs: nowMs };
       return;
     }
-    // An outvoted replica waits for this one, and campaigns itself after that time.
+    // A replica that has failed a consistency check waits for this server to catch up, and campaigns itself after DEFERRAL_MS.
     const isAwaited = answer.isOutvoted === true && facts.isOutvoted !== true;
     if (nowMs - this.#seen.sinceMs < (isAwaited ? SKEW_MS : DEFERRAL_MS)) return;
     if (facts.master === null) return policy.followLongerReplica(step, ahead);
@@ -50,10 +50,10 @@ export class CatchUp {
     actions.push({ do: 'catch-up', source: { address, term, offset: history.offset } });
   }
 
-  /** The dataset is a part of the other replica's history. */
+  /** The catch-up has synchronised the dataset: it is now a prefix of the other replica's history. */
   noteSynchronised({ facts }: Step): void {
     const { member } = this;
-    // A snapshot has passed over the records.
+    // A snapshot skips the membership records in the stream, so adopt the other replica's record.
     if (member.isDiscarded && this.#ordered !== null) member.adopt(this.#ordered.record, facts.offset);
     member.noteCaughtUp(this.#ordered?.wasRestored === true);
     if (this.#ordered?.wasWhole === true) member.noteWhole();

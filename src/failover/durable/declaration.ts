@@ -1,4 +1,4 @@
-/** The name and the wish with which a member of `vedette serve` starts its server or its witness. */
+/** The member name and the desired membership (`wish`) with which a member of `vedette serve` starts its server or its witness. */
 import * as v from 'valibot';
 import { validItems } from './shapes.js';
 

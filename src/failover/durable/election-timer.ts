@@ -1,4 +1,4 @@
-/** The times by which a server's policy decides when it campaigns. They outlast a change of the policy. */
+/** The timestamps by which a server's policy decides when to campaign. They survive a change of policy. */
 import type { Moment } from './steps.js';
 import type { SuccessionRefusal } from './succession.js';
 import { CANDIDATE_MS, DEFERRAL_MS, HEARTBEAT_MS } from './times.js';
@@ -8,12 +8,12 @@ export class ElectionTimer {
   pollAtMs = Infinity;
   /** When this server last gave its promise to another candidate. */
   promisedAtMs = -Infinity;
-  /** When this replica last refused an order to lead because of a longer history; null if that is long ago. */
+  /** When this replica last refused a requested promotion because another server has a longer history; null if that was long ago. */
   behindAtMs: number | null = null;
   #contactAtMs = -Infinity;
   #deferredSinceMs = Infinity;
 
-  /** The last sign of a master; -Infinity if there was none since the start. */
+  /** The last contact with a master; -Infinity if there was none since the start. */
   get contactAtMs(): number {
     return this.#contactAtMs;
   }
@@ -33,12 +33,12 @@ export class ElectionTimer {
     this.#deferredSinceMs = Infinity;
   }
 
-  /** A poll has shown that this server would not win. Only the refusal `behind` counts as waiting for a rival; any other ends the wait. */
+  /** A poll has shown that this server would not win. The refusal `behind` starts or continues the wait for a rival; any other ends it. */
   noteRefusal(nowMs: number, { kind }: SuccessionRefusal): void {
     this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
   }
 
-  /** The other servers get their full time, whatever this one has waited before it led. */
+  /** This master has stepped down. Its rivals get their full time to win, however long it waited for them before it led. */
   noteStepDown(): void {
     this.#deferredSinceMs = Infinity;
   }

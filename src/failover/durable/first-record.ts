@@ -1,4 +1,4 @@
-/** The record with which a master of a durable group begins its term. */
+/** Builds the membership record with which a master of a durable group starts its term. */
 import type { Victory } from './candidacy.js';
 import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { VoterPolicy } from './membership-change.js';
@@ -23,7 +23,7 @@ export function foundingRecord(member: VoterState, facts: ServerFacts, group = m
   };
 }
 
-/** An heir takes the place of the id whose file it has. That changes no quorum. */
+/** Puts this server's new id in place of the former id whose group file it has inherited. That changes no quorum. */
 function withOwnId({ acknowledgements, members }: Membership, { id, persistent }: VoterState): Membership {
   const voter = [id, ...persistent.inheritedIds].find((each) =>
     hasMember({ acknowledgements, members }, each),
@@ -41,7 +41,7 @@ export function successorRecord(
   const { record, term, manner } = victory;
   const { id } = member;
   const { acknowledgements, members } = record;
-  // A master's own copy always counts.
+  // A master is always in sync.
   const away = record.away.filter((each) => !member.isOwn(each));
   const since = away.length === record.away.length ? record.since : member.history(facts);
   const next = { ...record, term, version: 1, master: id, away, since };
@@ -49,8 +49,8 @@ export function successorRecord(
     const { former } = record;
     return { ...next, ...withOwnId(record, member), former: former && withOwnId(former, member) };
   }
-  // A member whose machine this server has replaced would only raise the number of answers that the next candidate needs.
-  // It still counts among the old members, so nothing is lost if it turns out to be alive.
+  // Drop a member whose machine this server has replaced, because it would only raise the number of votes that the next candidate needs. It
+  // stays in the former membership, so nothing is lost if it turns out to be alive.
   const isPredecessor = (each: GroupMember): boolean =>
     member.isOwn(each.id) || policy.isPredecessor(victory, facts, each);
   // A server without replicas does not know its own address.

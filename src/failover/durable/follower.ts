@@ -1,8 +1,8 @@
 /**
- * This server as a replica in a durable group: the handshake with its master, and the records in the stream.
+ * This server as a replica in a durable group: the handshake with its master, and the membership records in the stream.
  *
- * The master counts a replica by its introduction in the handshake. So the replica repeats the handshake whenever that
- * introduction is out of date, for example after durable mode was switched on or off.
+ * The master counts a replica's acknowledgements by the status that the replica sent in the handshake, its introduction. So the replica
+ * repeats the handshake whenever that introduction is out of date, for example after durable mode was switched on or off.
  */
 import { isSameAddress } from './addresses.js';
 import type { GroupAnswer } from './answer.js';
@@ -24,7 +24,7 @@ interface Introduction {
 export class Follower {
   /** The introduction of the master that this replica last accepted; null if that master is not in durable mode. */
   master: GroupAnswer | null = null;
-  /** The same master's id, as long as this replica follows the same address. */
+  /** The id of the last accepted master, as long as this replica follows the same address. */
   masterId: MemberId | undefined = undefined;
   /** Why this replica has refused its master in the last handshake; null if it has not. */
   refusal: FollowingRefusal | null = null;
@@ -34,7 +34,7 @@ export class Follower {
   #introduced: Introduction | null = null;
   #isReconnecting = false;
   #isSentToWorkingGroup = false;
-  /** The server to which this one hands over in the present handshake. */
+  /** The server to which this one is switching over in the current handshake. */
   #successorId: MemberId | null = null;
 
   constructor(private readonly member: VoterState) {}
@@ -57,7 +57,10 @@ export class Follower {
     this.#successorId = null;
   }
 
-  /** With its introduction this server can acknowledge the successor's first write, without a second handshake. */
+  /**
+   * Handles the introduction of the successor in a switchover, so that this server can acknowledge its first write without a second
+   * handshake.
+   */
   takeSuccessor(step: Step, own: GroupAnswer, successor: GroupAnswer): void {
     this.#successorId = successor.id;
     this.takeIntroduction(step, own, successor);
@@ -67,13 +70,13 @@ export class Follower {
     const { member } = this;
     const isDissolved = introduction !== null && hasDissolved(introduction, own);
     if (isDissolved) member.forgetGroup();
-    // A master without durable mode introduces itself only to tell of the end of its group.
+    // A master without durable mode introduces itself only to report that its group was dissolved.
     const master = isDissolved && introduction.record === null ? null : introduction;
     const self = { ...own, record: member.record, promised: member.promised };
     const isSuccessor = master?.id === this.#successorId;
     const { master: followed } = step.facts;
     const behind = master === null ? null : step.policy.masterBehind(self, master);
-    // A replica has the master's address. It may follow this server, and such a ring would never look for a master.
+    // A replica now has the master's address. It may follow this server, and such a cycle would never look for a master.
     const isMasterGone =
       !isSuccessor && behind !== null && followed !== null && isSameAddress(behind, followed);
     this.refusal = followingRefusal(self, master, isSuccessor) ?? (isMasterGone ? 'not-leading' : null);
@@ -98,7 +101,7 @@ export class Follower {
   takeRecord(step: Step, record: GroupRecord): void {
     const group = this.master?.record?.group;
     if (group !== undefined && group !== record.group) {
-      // The master has had another group before the handshake, or has begun one since. The next handshake tells which.
+      // The master had another group before the handshake, or has founded one since. The next handshake shows which.
       this.#reconnect(step);
       return;
     }
@@ -110,11 +113,11 @@ export class Follower {
     this.member.adopt(record, step.facts.offset);
     // Durable mode was switched on at the master after the handshake.
     if (this.master === null) return this.#reconnect(step);
-    // Only the introduction of a leading master tells when this copy is whole.
+    // Reconnect, because only the introduction of a leading master gives the offset at which this replica is intact again.
     if (!this.member.isWhole && this.#wasElectedSince(this.master, record)) this.#reconnect(step);
   }
 
-  /** Whether the server at the other end has begun the term of this record after the introduction. */
+  /** Whether the upstream server started this record's term after its introduction. */
   #wasElectedSince({ id, isMaster, promised }: GroupAnswer, record: GroupRecord): boolean {
     const order = compareTerms(record.term, promised);
     return record.master === (this.#successorId ?? id) && (isMaster ? order > 0 : order >= 0);
@@ -126,7 +129,7 @@ export class Follower {
     if (member.isDiscarded && master !== null && master.record !== null)
       member.adopt(master.record, step.facts.offset);
     member.noteSynchronised();
-    // A promise to ignore the master does not interrupt a snapshot. It takes effect here.
+    // A promise to ignore the master does not interrupt a snapshot transfer, so it takes effect now.
     const isIgnored =
       master !== null &&
       compareTerms(master.promised, member.promised) < 0 &&
@@ -134,7 +137,7 @@ export class Follower {
     if (isIgnored || this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }
 
-  /** The offset at which this recovering replica becomes whole; Infinity if it is whole, or has no leading master. */
+  /** The offset at which this recovering replica becomes intact; Infinity if it is intact, or has no leading master. */
   get wholeAtOffset(): number {
     return this.member.isWhole || this.master?.isMaster !== true ? Infinity : this.master.history.offset;
   }
@@ -151,7 +154,10 @@ export class Follower {
     return compareHistories(member.history(facts), master.history) >= 0;
   }
 
-  /** A master learns its own host only from a replica. If it dies before its next record, no other server could tell its successor. */
+  /**
+   * Fills in the master's host in a record. A master learns its host only from a replica, and if it died before its next record, no server
+   * could give its successor that address.
+   */
   withMasterHost(record: GroupRecord, { master: upstream }: ServerFacts): GroupRecord {
     const lacksHost = ({ id, host }: GroupMember): boolean => id === record.master && host === '';
     if (upstream === null || this.masterId !== record.master || !record.members.some(lacksHost))

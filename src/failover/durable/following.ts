@@ -12,26 +12,27 @@ import { answersNeeded, hasFormed, isFormed } from './quorum.js';
 import { compareTerms } from './term.js';
 import type { Step } from './steps.js';
 
-/** Why a member of a durable group does not follow a master. A replica that follows gives up its own data. */
+/** Why a member of a durable group does not follow a master. A replica that follows gives up its local data. */
 export type FollowingRefusal =
   /** The master does not know durable groups, or the mode is off there. */
   | 'no-durable-group'
   | 'other-group'
-  /** A later master or candidate has this server's promise. */
+  /** This server has voted for a master or candidate of a later term. */
   | 'earlier-term'
   /** The master does not know yet whether it still is the master. */
   | 'not-leading';
 
 /**
+ * Why this server must not follow `master`; null if it may.
  * @param master the master's introduction; null if it does not know durable groups
- * @param isSuccessor this server hands over to that one, which sends no stream before it leads
+ * @param isSuccessor this server is switching over to `master`, which sends no stream before it leads
  */
 export function followingRefusal(
   own: GroupAnswer,
   master: GroupAnswer | null,
   isSuccessor = false,
 ): FollowingRefusal | null {
-  // A replica may follow another replica. It does not count as a member then.
+  // A replica may follow another replica, but its acknowledgements do not count then.
   const isSource = master === null || master.isMaster || master.isFollowing || isSuccessor;
   // A server that was never in a group has no acknowledged writes.
   if (own.record === null) return isSource ? null : 'not-leading';
@@ -44,14 +45,14 @@ export function followingRefusal(
 }
 
 /**
- * The group's master, if this server is a member and follows another replica. Its acknowledgements count only at the
- * master, and the group may need them to change its members.
+ * The group's master, if this server is a member and follows another replica. The server's acknowledgements count only at the master, and
+ * the group may need them to change its membership.
  */
 export function masterBehind(own: GroupAnswer, upstream: GroupAnswer): GroupMember | null {
   const { record } = upstream;
   if (upstream.isMaster || record === null || record.master === upstream.id) return null;
   const members = allMembers(record);
-  // A master that has begun as the only member needs the former members just as well.
+  // A master that restarted the group as its only member needs the former members too.
   if (!members.some(({ id }) => answersFor(own, id)) && !wasMemberBefore(own, record)) return null;
   const master = members.find(({ id }) => id === record.master && id !== own.id);
   return master === undefined || master.host === '' ? null : master;
@@ -72,7 +73,7 @@ export function isOtherGroup(own: GroupAnswer, master: GroupAnswer): boolean {
   return own.record !== null && master.record !== null && master.record.group !== own.record.group;
 }
 
-/** Whether the master has ended the replica's group, and the replica knows of no later master in that group. */
+/** Whether the master has dissolved the replica's group, and the replica knows of no later master in that group. */
 export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAnswer): boolean {
   return (master.dissolved ?? []).some(
     ({ group, term }) => group === record?.group && compareTerms(term, promised) >= 0,
@@ -80,9 +81,10 @@ export function hasDissolved(master: GroupAnswer, { record, promised }: GroupAns
 }
 
 /**
- * Whether a master that has never acknowledged a write stands aside, because a replica has the data of another group.
- * @param recentReplicas the replicas that have come to this master lately
- * @param isForced the operator has chosen this master's data, for example over those of a replica that has missed the end of its group
+ * Whether a master that has never acknowledged a write steps down, because a replica has the data of another group.
+ * @param recentReplicas the replicas that have recently connected to this master
+ * @param isForced the operator has chosen this master's data, for example over those of a replica that has missed the dissolution of its
+ * group
  */
 export function yieldsToOtherGroup(
   own: GroupAnswer,
@@ -92,12 +94,13 @@ export function yieldsToOtherGroup(
 ): boolean {
   const other = replica.record;
   if (other === null || (own.record !== null && hasFormed(own.record))) return false;
-  // A group that is too small may have shrunk, or may have been given up at once. Only an empty master yields to it.
+  // A group that is too small to acknowledge writes may have shrunk, or may have been abandoned right away. Only an empty master yields to
+  // it.
   if (own.isEmpty === true) return hasFormed(other) || !hasLedAlone(replica);
   return hasFormed(other) && !isForced && !isAbandoned(other, [own, ...recentReplicas]);
 }
 
-/** Whether so many of a group's members are among these servers and have left it, that the others can elect no master. */
+/** Whether so many of a group's members are among `servers` and have left the group that the remaining ones cannot elect a master. */
 function isAbandoned(record: GroupRecord, servers: readonly GroupAnswer[]): boolean {
   const outside = servers.filter((server) => server.record?.group !== record.group);
   const remains = ({ id }: GroupMember): boolean => !outside.some((server) => answersFor(server, id));
@@ -111,8 +114,8 @@ export function hasLedAlone(server: GroupAnswer): boolean {
 }
 
 /**
- * Whether the server was a member of a group with enough replicas to acknowledge writes. Empty servers that find only
- * each other begin a smaller group, and must be able to leave it.
+ * Whether the server was a member of a group with enough replicas to acknowledge writes. Empty servers that find only each other found a
+ * smaller group, and must be able to leave it.
  */
 function mayHaveAcknowledged(own: GroupAnswer): boolean {
   if (own.record === null) return false;

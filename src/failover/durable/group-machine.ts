@@ -1,9 +1,21 @@
 /**
- * One server's part in a durable group, as a state machine: an event goes in, and the state to persist and the actions
- * come out (steps.ts). This file has the roles and the transitions between them.
+ * The state machine of one server in a durable group.
  *
- * A server leads only after it has won an election (candidacy.ts), or when it begins a new group. That holds whether an
- * operator, a sentinel or the cluster has ordered the promotion, or its own policy (policy.ts).
+ * Redis replication is asynchronous, so a failover can promote a replica that lacks writes which clients were told had succeeded. A durable
+ * group prevents that by adding Raft-style terms and quorums to the ordinary replication stream. The invariant is that every later master
+ * has every acknowledged write, whether an operator, a sentinel, the cluster or the server's own policy requested the promotion. Only an
+ * operator's ACCEPT-LOSS overrides it, and timeouts affect only availability.
+ *
+ * The master acknowledges a write when a quorum of in-sync replicas has it (quorum.ts). Who votes and who is in sync is stored in the
+ * membership record (group-record.ts), which the leader appends to the stream and changes by joint consensus (leader.ts). A server leads
+ * only after it has won an election, or when it founds a new group. A candidate first runs a pre-vote, which disturbs nobody, and then
+ * collects promises: persisted votes to ignore the masters of earlier terms (candidacy.ts, voter.ts). It wins with a quorum of promises if
+ * the responses also prove that it has every acknowledged write (succession.ts), and it leads when the old master's read lease has expired.
+ * A policy (policy.ts) decides when to campaign and whom to follow. It can delay or veto an election, but cannot win one.
+ *
+ * This file has the roles (follower, elected, saving, leader, deposed) and the transitions between them. The machine is pure: `step` takes
+ * an event, the time and the server's facts, and returns the state to persist and the actions to perform (steps.ts). An action that depends
+ * on persisted state is returned only after the event `persisted`.
  */
 import type { GroupAnswer } from './answer.js';
 import { Candidacy, type Defeat, type Victory } from './candidacy.js';
@@ -36,8 +48,8 @@ import type { Wait } from './wait.js';
 import { VoterState } from './voter-state.js';
 
 /**
- * The link to the master sends these events in the middle of its work. An election does not advance then, because a
- * promotion would close the link, and the link would go on as if it were open. The timer for `wakeAtMs` follows.
+ * The events that the link to the master emits in the middle of its work. An election does not advance on them, because a promotion would
+ * close the link, which would then go on as if it were open. It advances when the timer for `wakeAtMs` fires.
  */
 const LINK_EVENTS: ReadonlySet<GroupEvent['kind']> = new Set([
   'handshake-begun',
@@ -56,8 +68,8 @@ type Role =
   /** The server has won an election, and waits for its promotion. */
   | { readonly kind: 'elected'; readonly victory: Victory; readonly isForced: boolean }
   /**
-   * The master saves its first record, which names it by an id that the other members do not know. They may need an
-   * answer for that id as soon as they have the record, also after a crash of this server.
+   * The master is persisting its first record, which names it by an id that the other members do not know. They may need that id's vote as
+   * soon as they have the record, even after a crash of this server.
    */
   | {
       readonly kind: 'saving';
@@ -67,7 +79,7 @@ type Role =
       readonly isForced: boolean;
     }
   | { readonly kind: 'leader'; readonly leader: Leader; readonly isForced: boolean }
-  /** A master that does not lead. */
+  /** A server that has the role of master but does not lead its group. */
   | { readonly kind: 'deposed' };
 
 const STALLED: GroupAction = {
@@ -93,27 +105,27 @@ export class GroupMachine implements Core {
   readonly policyFor: (facts: ServerFacts) => Policy;
   /** Why the last attempt to become master was refused; null after a success. */
   refusal: SuccessionRefusal | null = null;
-  /** The voters that the last election has lacked; null since this server has led or followed. */
+  /** The voters that were missing in the last election; null once this server has led or followed. */
   lacking: Wait | null = null;
-  /** This server has won an election on an order, and has followed no other master since. */
+  /** This server has won an election that an operator or sentinel requested, and has followed no other master since. */
   wasOrdered = false;
   #role: Role = FOLLOWER;
   #hasStarted = false;
   #isEnabled = false;
   readonly #poller = new Poller();
   readonly #catchUp: CatchUp;
-  /** Can exist in any role. A leader goes on leading during the pre-vote. */
+  /** The election attempt in progress, in any role. A leader goes on leading during its pre-vote. */
   #candidacy: Candidacy | null = null;
   /** The callers that wait for the end of the candidacy. */
   #requests: number[] = [];
-  /** When this master campaigns, or begins a new group. */
+  /** When this master next campaigns, or founds a new group. */
   #campaignAtMs = Infinity;
-  /** The last campaign of this master lacked answers, so a replica that arrives may be the missing one. */
+  /** The last campaign of this master lacked responses, so a replica that connects may be the missing voter. */
   #lacksAnswers = false;
   /** This master has stepped down, and has neither led nor followed since. */
   #hasSteppedDown = false;
   readonly #seen = new SeenPeers();
-  /** The promise for which a replica has last ignored this master. */
+  /** The promised term because of which a replica last refused to follow this master. */
   #replicaPromise = NO_TERM;
 
   constructor(
@@ -268,7 +280,7 @@ export class GroupMachine implements Core {
     if (!isInsideLink) this.#poller.advance(step);
     this.#watchMaster(step, isInsideLink);
     if (this.#candidacy === null) this.leader?.advance(step);
-    // A master that hands over could acknowledge nothing. It would only take the group away from those that can.
+    // A master in a switchover does not campaign. It could acknowledge nothing, and would only depose a server that can.
     if (!step.facts.mayAppend && step.nowMs >= this.#campaignAtMs)
       this.#campaignAtMs = step.nowMs + step.policy.pollIntervalMs;
     if (
@@ -321,7 +333,8 @@ export class GroupMachine implements Core {
     this.#endCandidacy(step, outcome.kind === 'won' ? null : outcome.why);
     candidacy.campaign.conclude(step, outcome);
     if (outcome.kind === 'won') {
-      // The other candidate is outbid. If this server still left it time, both would wait for each other for ever.
+      // The candidate that this server voted for is superseded. If this server still deferred to it, both would wait for each other for
+      // ever.
       this.timer.promisedAtMs = -Infinity;
       this.timer.pollAtMs = Infinity;
       const record = this.follower.withMasterHost(outcome.record, step.facts);
@@ -340,7 +353,7 @@ export class GroupMachine implements Core {
       this.#campaign(step.policy.campaignOnRequest(event), record);
       return;
     }
-    // A server that knows of a group may lack its writes. Any other server begins a group of its own.
+    // A server that knows of a group may lack that group's writes, so it refuses. Any other server founds a new group.
     const isRefused = this.#isEnabled && (this.follower.master !== null || this.#seen.hasMetGroup);
     if (isRefused) this.refusal = { kind: 'no-member' };
     step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusalText : null });
@@ -395,7 +408,7 @@ export class GroupMachine implements Core {
     const { member } = this;
     const role = this.#role;
     member.freeze(step.facts);
-    // A cluster node can have begun another candidacy before its promotion. That term would end this one.
+    // A cluster node may have started another candidacy before its promotion, and that candidacy's term would end the term just won.
     this.#endCandidacy(step);
     if (role.kind !== 'elected' || !this.#isPromised(role.victory.term)) {
       this.#setRole(step, DEPOSED);
@@ -486,16 +499,20 @@ export class GroupMachine implements Core {
     if (other !== null && yieldsToOtherGroup(this.answer(step), replica, this.#seen.replicas, isForced)) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
-      // A replica of this group ignores this master until it has a later term. Its next visits must not delay the campaign.
+      // A replica of this group ignores this master until the master has a later term. The replica's reconnections must not delay the
+      // campaign.
       if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + step.policy.retryMs();
       this.#replicaPromise = replica.promised;
     } else if (this.#lacksAnswers && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
-      // A later promise means that another candidate is at work.
+      // Campaign immediately, unless the replica has promised a later term, which means that another candidate is at work.
       this.#campaignAtMs = Math.min(this.#campaignAtMs, step.nowMs);
     }
   }
 
-  /** This master has never acknowledged a write. It has probably replaced the master of the replica, without the data. */
+  /**
+   * Steps down in favour of a replica's group. This master has never acknowledged a write, and has probably replaced the replica's master
+   * without having its data.
+   */
   #standAside(step: Step): void {
     if (this.leader !== null) {
       this.refusal = { kind: 'other-group' };
@@ -507,7 +524,7 @@ export class GroupMachine implements Core {
     }
     this.#endCandidacy(step);
     if (this.member.record !== null) this.member.leaveGroup();
-    // It begins a new group when such replicas have stopped coming.
+    // This master founds a new group when replicas of another group have stopped connecting.
     this.#becomeDeposed(step, GIVE_UP_MS);
   }
 
@@ -526,7 +543,8 @@ export class GroupMachine implements Core {
       this.#seen.noteDissolved(record);
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
-    // Sentinels that take a master for durable promote none of its plain replicas. That holds also if it does not lead.
+    // Notify the sentinels, even if this master does not lead: while they consider it durable, they promote none of its non-durable
+    // replicas.
     if (step.facts.master === null) step.actions.push({ do: 'announce' });
     this.#leave(step);
     this.member.thaw();
@@ -540,7 +558,7 @@ export class GroupMachine implements Core {
     this.follower.noteNewMaster();
     if (this.member.record !== null) this.member.leaveGroup();
     else if (this.member.promised.number > 0) this.member.forgetGroup();
-    // A master begins a new group, unless it becomes a replica in this turn.
+    // A master founds a new group, unless it becomes a replica in this event loop turn.
     if (this.#isEnabled && step.facts.master === null) this.#becomeDeposed(step, 1);
   }
 

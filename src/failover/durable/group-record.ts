@@ -1,11 +1,11 @@
 /**
- * The record of a durable group: the term of its master, its voters, which of their copies count, and how many replicas must
- * have a write before the master acknowledges it. Raft calls this a configuration.
+ * The membership record of a durable group: the term of its master, its voters, which of them are in sync, and how many replicas must have
+ * a write before the master acknowledges it. Raft calls this a configuration.
  *
- * The master appends each record to the replication stream. So a replica that has a write also has all earlier records.
+ * The master appends each record to the replication stream, so a replica that has a write also has all earlier records.
  *
- * Members change in two steps, as in Raft's joint consensus. A joint record names the old and the new members, and every
- * decision needs a quorum of both. When the joint record is committed, a second record names the new members alone.
+ * The membership changes in two steps, as in Raft's joint consensus. A joint record names the old and the new members, and every decision
+ * needs a quorum of both. When the joint record is committed, a second record names the new members alone.
  */
 import * as v from 'valibot';
 import { nameListShape, type NameList } from './declaration.js';
@@ -33,15 +33,15 @@ export interface MemberAddress {
  */
 export interface GroupMember extends MemberAddress {
   readonly id: MemberId;
-  /** The server's address without the proxy or NAT, if it is another one. */
+  /** The server's address without the proxy or NAT, if that differs. */
   readonly local?: MemberAddress;
-  /** In a record with a list: the name that the voter has declared. */
+  /** The member name that the voter has declared; only in a record with a voter list. */
   readonly name?: string;
 }
 
-/** The last agreed wish (policies/declared-voters.ts). */
+/** The last agreed desired membership (policies/declared-voters.ts). */
 export interface VoterList extends NameList {
-  /** The voters that lists have dropped, the latest first. They get no vote as applicants. */
+  /** The voters that were removed from the list, the latest first. They get no vote as unlisted newcomers. */
   readonly dismissed: readonly MemberId[];
 }
 
@@ -53,10 +53,10 @@ export interface Membership {
 }
 
 export interface GroupRecord extends Membership {
-  /** The same for all masters of the group, new for each group. */
+  /** The id of the group: the same under all its masters, and new for each group. */
   readonly group: MemberId;
   readonly term: Term;
-  /** Counts the records of one term. */
+  /** The sequence number of the record within its term. */
   readonly version: number;
   /** The master that wrote the record. */
   readonly master: MemberId;
@@ -64,13 +64,16 @@ export interface GroupRecord extends Membership {
   readonly former: Membership | null;
   /** 1 in a record from an earlier release in which all copies count. It ends when all voters are present. */
   readonly rules: 1 | 2;
-  /** A record with a list has rules 3: its voters are declared. */
+  /** Present if the voters are declared by name, as under `vedette serve` (voter rules 3). */
   readonly list?: VoterList;
   /** The members without data. */
   readonly witnesses: readonly MemberId[];
-  /** The members whose acknowledgements do not count. They still vote. */
+  /** The members that are out of sync. Their acknowledgements do not count, but they still vote. */
   readonly away: readonly MemberId[];
-  /** Other copies may have acknowledged the writes up to this place. Null if all members have data that count. */
+  /**
+   * Writes up to this position may have been acknowledged by another set of servers than those in sync now. Null if all members have data
+   * and are in sync.
+   */
   readonly since: HistoryPosition | null;
 }
 
@@ -96,7 +99,10 @@ export function hasMember({ members }: Membership, id: MemberId): boolean {
   return members.some((member) => member.id === id);
 }
 
-/** Whether `min-replicas-to-acknowledge` asks for more than the record. With a list the setting only follows the record. */
+/**
+ * Whether `min-replicas-to-acknowledge` demands more acknowledgements than the record. With declared voters the setting only follows the
+ * record.
+ */
 export function lacksSetting({ list, acknowledgements }: GroupRecord, setting: number): boolean {
   return list === undefined && acknowledgements < setting;
 }

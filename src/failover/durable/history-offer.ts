@@ -1,9 +1,10 @@
 /**
- * A leading master's description of its history, and the rules by which a copy goes back to a point of it.
+ * A leading master's description of its history, and the rules by which a diverged server rewinds to a point in it.
  *
- * The master was elected with all acknowledged writes, so a copy may drop all that the master lacks. But a log can be cut only at a mark,
- * which may lie before the point where the histories part. The writes in between may have been acknowledged. The copy may drop them
- * only after the master has had them confirmed again, in its own term and so without this copy. Then the copy stays whole.
+ * The master was elected with all acknowledged writes, so a server may drop everything that the master lacks. But an AOF can be truncated
+ * only at a position mark, which may lie before the point of divergence, and the writes in between may have been acknowledged. The server
+ * may drop them only after a quorum has confirmed them again in the master's own term, and so without this server. Then the server stays
+ * intact.
  */
 import {
   compareHistories,
@@ -21,7 +22,7 @@ export interface ResumableRange {
   readonly last: number;
 }
 
-/** A position that a log names. */
+/** A position in the replication stream, as a position mark in the AOF records it. */
 export interface Mark {
   readonly replid: string;
   readonly offset: number;
@@ -31,11 +32,11 @@ export interface Mark {
 export interface OfferFields {
   readonly group: MemberId;
   readonly term: Term;
-  /** A copy must keep the history up to here; 0 when enough other copies have confirmed it. */
+  /** A server must keep the history up to this offset; 0 once enough other servers have confirmed that history. */
   readonly keptOffset: number;
   /** `keptOffset` is about to become 0. */
   readonly isSettling: boolean;
-  /** By a committed record, the copy of the member that has asked does not count. */
+  /** A committed membership record has the requesting member as out of sync. */
   readonly isAway: boolean;
   readonly ranges: readonly ResumableRange[];
 }
@@ -73,7 +74,7 @@ export class HistoryOffer {
     return `HISTORY ${this.storedTerm} ${keptOffset} ${Number(isSettling)} ${Number(isAway)} ${list}`;
   }
 
-  /** A master that was replaced may not know it yet. */
+  /** Whether the offer comes from a current master of this group. A master that was replaced may not know it yet. */
   isValidFor(group: MemberId | undefined, promised: Term): boolean {
     return this.fields.group === group && compareTerms(this.fields.term, promised) >= 0;
   }
@@ -84,7 +85,10 @@ export class HistoryOffer {
     );
   }
 
-  /** A copy that has reached the master's term may be one of those that have confirmed its history. */
+  /**
+   * Whether the master's term is later than `term`. A server that has reached the master's term may be one of those that confirmed its
+   * history.
+   */
   supersedes(term: Term): boolean {
     return term.number > 0 && compareTerms(term, this.fields.term) < 0;
   }
@@ -99,8 +103,9 @@ export class HistoryOffer {
   }
 
   /**
-   * @param write the first write of a log that the master lacks
-   * @param acknowledged the last write that the log's server has acknowledged as a master
+   * Whether the master lacks a write that this server has acknowledged.
+   * @param write the first write in the server's AOF that the master lacks
+   * @param acknowledged the last write that the server has acknowledged as a master
    */
   lacksAcknowledged(write: Mark | null, acknowledged: Omit<Mark, 'replid'> | null): boolean {
     if (write?.term === undefined || acknowledged === null) return false;

@@ -1,4 +1,4 @@
-/** Places in the history of a durable group. Servers, sentinels, members and `vedette status` all compare them here. */
+/** Positions in the history of a durable group. Servers, sentinels, members and `vedette status` all compare them here. */
 import {
   compareTerms,
   formatTerm,
@@ -23,8 +23,8 @@ export function compareHistories(a: HistoryPosition, b: HistoryPosition): number
 }
 
 /**
- * The place of a dataset that has a mark and some bytes after it, of which only the first is certain. No command is one byte long,
- * so this place is after the mark and before the end of any later write.
+ * The position of a dataset that has a position mark and an unknown number of bytes after it. No command is one byte long, so the result is
+ * after the mark and before the end of any later write.
  */
 export function justAfter({ term, offset }: HistoryPosition): HistoryPosition {
   return { term, offset: offset + 1 };
@@ -34,7 +34,7 @@ export function writtenHistory({ term, offset }: HistoryPosition): { term: strin
   return { term: formatTerm(term), offset };
 }
 
-/** The term as snapshots and logs store it. It names the group, because the terms of two groups are not comparable. */
+/** The term as snapshots and the AOF store it. It names the group, because the terms of two groups are not comparable. */
 export function storedTerm({ term, group }: { readonly term: Term; readonly group: MemberId }): string {
   return `${formatTerm(term)}@${group}`;
 }

@@ -1,9 +1,9 @@
 /**
- * The master of a durable group during one term: it decides about the members, and appends their records to the stream.
+ * The master of a durable group during one term: it decides the membership, and appends the membership records to the stream.
  *
- * A change of members is on this server's disk before it is in the stream. Otherwise the master could restart with an
- * older record, and lead without asking the members that have the acknowledged writes. Nothing is acknowledged before a record of this
- * term is committed, and until a later one is, each write must satisfy both.
+ * A membership change is on this server's disk before it is in the stream. Otherwise the master could restart with an older record, and
+ * lead without polling the members that have the acknowledged writes. Nothing is acknowledged before a record of this term is committed.
+ * While a later record is uncommitted, each write must satisfy the quorums of both.
  */
 import { haveOwnAddresses, isSameAddress } from './addresses.js';
 import {
@@ -50,30 +50,33 @@ const IN_CONTACT: GroupAction = {
 };
 
 export class Leader {
-  /** The conditions for the acknowledgement of a write. It is another array after each change. */
+  /** The conditions for acknowledging a write. The array is replaced at each change. */
   requirements: readonly Requirement[] = [];
   /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
   mustCampaign = false;
-  /** The master has been unable for as long as its policy allows. */
+  /** The master has been unable to acknowledge writes for as long as its policy allows. */
   mustStepDown = false;
-  /** The next acknowledgement can change something. Otherwise the driver need not report it. */
+  /** The next acknowledgement from a replica can change the leader's state. Otherwise the driver need not report it. */
   awaitsAcknowledgement = true;
-  /** Too few members are present to acknowledge a write, and other replicas wait to count. */
+  /** Too few members are present to acknowledge a write, and other replicas are waiting to join the write quorum. */
   needsNewMembers = false;
   readonly #replicas = new ReplicaTracker();
   readonly #witnesses = new WitnessTracker();
   readonly #quorumCheck: QuorumCheck;
-  /** The history with which this master was elected, the offset of its stream then, and the time. */
+  /** The history position with which this master was elected, the offset of its stream then, and the time. */
   readonly start: { readonly history: HistoryPosition; readonly offset: number; readonly atMs: number };
   #record: GroupRecord;
-  /** The offset after the present record; Infinity while it is being appended. */
+  /** The stream offset after the current record; Infinity while the record is being appended. */
   #recordOffset = Infinity;
-  /** The revision of the persistent state that has the proposal, or else the present record. */
+  /** The revision of the persistent state that contains the proposed record, or else the current one. */
   #revision: number;
   #committed: GroupRecord | null = null;
-  /** A raised setting that too few replicas are there to record. It holds all the same, because the operator wants no write with fewer copies. */
+  /**
+   * A raised `min-replicas-to-acknowledge` that cannot be recorded yet, because too few replicas are present. It applies anyway, because
+   * the operator wants no write on fewer replicas.
+   */
   #unrecordedAcknowledgements = 0;
-  /** The end of the stream when that setting came; null without one. */
+  /** The end of the stream when `min-replicas-to-acknowledge` was raised; null if no raise is pending. */
   #raisedAtOffset: number | null = null;
   #gatheringSinceMs = Infinity;
   #stepDownAtMs = Infinity;
@@ -85,13 +88,13 @@ export class Leader {
   #heirs: ReadonlyMap<MemberId, MemberId> = new Map();
   #lookAtMs = Infinity;
 
-  /** Begins the term with its first record. The promise for the term is on disk, unless the group is new. */
+  /** Starts the term with its first record. The promise for the term is on disk, unless the group is new. */
   constructor(
     private readonly member: VoterState,
     poller: Poller,
     step: Step,
     private readonly firstRecord: GroupRecord,
-    /** The voters of its election that have not connected yet. */
+    /** The voters that elected this master and have not connected yet. */
     private expected: readonly MemberId[],
   ) {
     const { facts, actions } = step;
@@ -110,7 +113,7 @@ export class Leader {
     return this.#record;
   }
 
-  /** A record of this term is committed. */
+  /** Whether a membership record of this term is committed. */
   get isEstablished(): boolean {
     return this.#committed !== null;
   }
@@ -233,7 +236,10 @@ export class Leader {
     this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
   }
 
-  /** The voters know that no other copy counts, so they elect no master without this one. It needs none of them to replace them. */
+  /**
+   * Whether the voters know that only this server is in sync. They elect no master without it then, so it can replace them without their
+   * consent.
+   */
   get #isOnlyCopy(): boolean {
     const record = this.#committed;
     return record?.former === null && onlyCopyOf(record) !== null;
@@ -243,7 +249,10 @@ export class Leader {
     return this.isEstablished && this.requirements.every(({ needed }) => needed === 0);
   }
 
-  /** When the latest of the absent members was last heard. Its own timeout has run since then. Null if none was present in this term. */
+  /**
+   * The last contact with the member that went absent most recently, from which that member's election timeout runs. Null if no absent
+   * member was present in this term.
+   */
   get #lastLossMs(): number | null {
     return this.#seen
       .flatMap((id) => this.#absentSinceMs.get(id) ?? [])
@@ -291,7 +300,10 @@ export class Leader {
     this.#setRequirements();
   }
 
-  /** With a setting beyond its size in its record, the group would count as one without acknowledged writes, and yield to any other. */
+  /**
+   * Whether `next` demands more acknowledgements than the group can give. With such a record the group would look as if it had never
+   * acknowledged a write, and would yield to any other group.
+   */
   isTooSmallFor(next: GroupRecord | null): boolean {
     const record = this.#record;
     return (
@@ -299,7 +311,10 @@ export class Leader {
     );
   }
 
-  /** A replica that has just died is still present. So a higher setting relies only on those that have responded after it. */
+  /**
+   * The replicas on which the record `next` may rely. A replica that has just died still looks present, so a higher quorum relies only on
+   * those that have responded since the raise.
+   */
   #confirmedFor(
     step: Step,
     next: GroupRecord | null,
@@ -324,7 +339,10 @@ export class Leader {
     this.#setRequirements();
   }
 
-  /** Sentinels must learn of that at once, because they leave a group that is too small for any other. */
+  /**
+   * Whether `next` makes the group large enough to acknowledge writes. Sentinels must learn that immediately, because they abandon a group
+   * that is too small in favour of any other.
+   */
   formsWith(next: GroupRecord): boolean {
     return !isFormed(this.#record) && isFormed(next);
   }
@@ -337,7 +355,10 @@ export class Leader {
     this.#setRequirements();
   }
 
-  /** A proposal names the place from which its copies count, so they count at once. */
+  /**
+   * Recomputes the write quorums. The in-sync set of a proposed record applies immediately, because the proposal names the position from
+   * which it holds.
+   */
   #setRequirements(): void {
     const { proposal, formerIds } = this.member;
     const record = this.#record;
@@ -361,7 +382,10 @@ export class Leader {
     return couldCommit && !this.#isGathering(step, facts) ? nextRecord(record, facts, choice) : null;
   }
 
-  /** A change that the present replicas cannot commit would block all later changes, and no later master could take it back. */
+  /**
+   * Whether the present replicas can commit `next`. An uncommittable change would block all later ones, and no later master could revert
+   * it.
+   */
   #mayPropose(next: GroupRecord, present: readonly ReplicaLink[]): boolean {
     const { former, acknowledgements } = this.#record;
     if (former !== null || next.acknowledgements < acknowledgements) return true;
@@ -387,7 +411,10 @@ export class Leader {
     actions.push({ do: 'append', record: this.#record });
   }
 
-  /** The replicas that count and respond. The link of a restarted replica's old process can seem to be up. */
+  /**
+   * The replicas that respond and whose acknowledgements count. Retired ids are left out, because the link of a restarted replica's old
+   * process can seem to be up.
+   */
   #present(replicas: readonly ReplicaLink[], nowMs: number): readonly ReplicaLink[] {
     const retired = formerIdsOf(replicas);
     return this.#replicas
@@ -416,7 +443,7 @@ export class Leader {
     const absent = allMembers(this.#record).filter(({ id }) => id !== this.member.id && !presentIds.has(id));
     // A replica whose link is still open has been absent since its silence began.
     const isSilent = (id: MemberId): boolean => idsOf(facts.replicas).has(id) && !idsOf(responsive).has(id);
-    // An earlier master has waited for a member that the record has as away.
+    // An earlier master has already waited for a member that the record has as out of sync.
     const wasAway = (id: MemberId): boolean => this.#record.away.includes(id) && !this.expected.includes(id);
     const alreadyMs = (id: MemberId): number =>
       isSilent(id) ? SILENCE_MS : wasAway(id) ? SHORT_ABSENCE_MS : 0;
@@ -426,7 +453,7 @@ export class Leader {
     this.#seen = [...presentIds, ...this.#seen.filter((id) => this.#absentSinceMs.has(id))];
   }
 
-  /** Beside a witness: the replicas that have just lost their links, and since when. */
+  /** In a group with a witness: the replicas that have just lost their links, and since when. */
   reconnecting(nowMs: number): [MemberId, number][] {
     if (this.#record.witnesses.length === 0) return [];
     return [...this.#absentSinceMs].filter(
@@ -440,7 +467,7 @@ export class Leader {
     );
   }
 
-  /** All members are back, but too many of them under new ids. Only an election can begin a group of the new ids. */
+  /** Whether all members are back, but too many of them under new ids. Only an election can start a group of the new ids. */
   #isStranded(present: readonly ReplicaLink[]): boolean {
     const informed = this.#withWitness(present);
     const back = new Set(formerIdsOf(present));
@@ -456,7 +483,7 @@ export class Leader {
   }
 
   #membershipFacts({ nowMs, facts }: Step, present: readonly ReplicaLink[]): MembershipFacts {
-    // A replica with a new id replaces its former one in one change, when it has the data again.
+    // A replica with a new id replaces its former id in a single membership change, once it has the data again.
     const returning = formerIdsOf(facts.replicas.filter((replica) => !this.#replicas.isCounted(replica)));
     const self = this.#self(facts);
     const recorded = this.#record.members.find(({ id }) => id === self.id);
@@ -477,8 +504,9 @@ export class Leader {
   }
 
   /**
-   * A new replica often replaces a member whose death the master has not noticed yet. With both of them the group would need
-   * one more answer than it can get. So the new one waits until each member has responded after it, or counts as absent.
+   * The replicas that may be in the next record. A new replica often replaces a member whose death the master has not noticed yet, and with
+   * both the group would need one more vote than it can get. So the new replica waits until each member has responded since it joined, or
+   * is considered absent.
    */
   #admitted(present: readonly ReplicaLink[]): readonly ReplicaLink[] {
     const record = this.#record;
@@ -489,7 +517,10 @@ export class Leader {
     );
   }
 
-  /** Behind a sidecar the master sees itself at the address of its replicas. They know another address of it. */
+  /**
+   * This master's entry in the record. Behind a sidecar the master sees itself at the same address as its replicas, which know another
+   * address for it.
+   */
   #self({ address, replicas }: ServerFacts): GroupMember {
     const self = { id: this.member.id, ...address };
     const local = replicas.find((replica) => isSameAddress(replica.address, address))?.introduction

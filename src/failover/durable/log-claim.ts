@@ -1,8 +1,8 @@
 /**
- * Whether a copy is whole after a restart: whether it has all that it has acknowledged.
+ * Decides whether a server is intact after a restart, that is, whether it has every write that it has acknowledged.
  *
- * The group file has a claim about the server's data files. The server acknowledges nothing that would make a claim false which
- * may be on disk. After a restart the copy is whole if the claim still holds, and recovering otherwise.
+ * The group file holds a durability claim about the server's data files. The server acknowledges nothing that would falsify a claim which
+ * may be on disk. After a restart the server is intact if the claim still holds, and recovering otherwise.
  */
 import * as v from 'valibot';
 import { compareHistories, writtenHistory, type HistoryPosition } from './history.js';
@@ -11,23 +11,23 @@ import type { LoadedDataset, LogFacts } from './steps.js';
 import { historyShape, lenient } from './shapes.js';
 
 export type LogClaim =
-  /** Each acknowledged write was given to the kernel first. That holds while the kernel keeps its cache. */
+  /** Each write reached the kernel before it was acknowledged. The claim holds while the kernel keeps its page cache. */
   | { readonly kind: 'written'; readonly log: string; readonly cache: string }
-  /** Each acknowledged write was synced first. */
+  /** Each write was fsynced before it was acknowledged. */
   | { readonly kind: 'synced'; readonly log: string }
-  /** The server has stopped in order, and has acknowledged nothing beyond this place. */
+  /** The server stopped gracefully, and has acknowledged nothing beyond this position. */
   | { readonly kind: 'stopped'; readonly history: HistoryPosition };
 
-/** The offsets up to which the log has the stream now. */
+/** The stream offsets up to which the AOF is written and synced. */
 export interface LogOffsets {
   readonly writtenOffset: number;
   readonly syncedOffset: number | null;
 }
 
 export interface OrderlyStop {
-  /** The place of the dataset. */
+  /** The history position of the dataset. */
   readonly history: HistoryPosition;
-  /** The last fsync of the log and the last snapshot have ended. */
+  /** The last fsync of the AOF and the last snapshot have completed. */
   readonly isSaved: boolean;
 }
 
@@ -42,7 +42,7 @@ export function isClaimTrue(
     case 'written':
       return claim.log === log.id && claim.cache === log.cacheId && dataset.ending === 'mark';
     case 'synced':
-      // A power failure may cut a write that was not synced, and so not acknowledged.
+      // A power failure may truncate a write that was not synced, and so not acknowledged.
       return claim.log === log.id && dataset.ending !== 'unplaced';
     case 'stopped':
       return compareHistories(history, claim.history) >= 0;
@@ -50,9 +50,9 @@ export function isClaimTrue(
 }
 
 /**
- * The claim that is as true for a log which is cut at `mark` as the given one is for the uncut log (history-offer.ts).
- * @param end the last place of the uncut log
- * @param isComplete its last write is complete
+ * The claim that is as true for an AOF truncated at `mark` as the given claim is for the untruncated AOF (history-offer.ts).
+ * @param end the last position of the untruncated AOF
+ * @param isComplete the last write of that AOF is complete
  */
 export function claimAfterCut(
   claim: LogClaim | null,
@@ -66,16 +66,16 @@ export function claimAfterCut(
 }
 
 export class LogClaims {
-  /** The claim of the next write of the file. */
+  /** The claim that the next write of the group file stores. */
   current: LogClaim | null = null;
   /** The earlier claims that may still be on disk. */
   #earlier: readonly LogClaim[] = [];
   #revision = 0;
-  /** The position of the log since which this server has acknowledged only synced writes; null if it does not. */
+  /** The AOF position since which this server has acknowledged only synced writes; null if it also acknowledges unsynced ones. */
   #syncedFromPosition: number | null = null;
-  /** The place at which the present stop has begun. */
+  /** The history position at which the current shutdown began. */
   #stoppedAt: HistoryPosition | null = null;
-  /** A stronger claim is possible as soon as the log has got further. */
+  /** A stronger claim becomes possible as soon as more of the AOF is written or synced. */
   awaitsLog = false;
 
   constructor(private readonly saves: SaveProgress) {}
@@ -84,7 +84,7 @@ export class LogClaims {
     return this.saves.hasSaved(this.#revision);
   }
 
-  /** The offset up to which this server may acknowledge. It runs in every turn. */
+  /** The offset up to which this server may acknowledge writes. Called in every event loop turn. */
   limitOffset(log: LogOffsets): number {
     let limit = this.#syncedFromPosition === null ? Infinity : (log.syncedOffset ?? 0);
     if (this.#stoppedAt !== null) limit = Math.min(limit, this.#stoppedAt.offset);
@@ -93,14 +93,14 @@ export class LogClaims {
     return limit;
   }
 
-  /** Makes the strongest claim that the log can keep. */
+  /** Updates the claim to the strongest one that the AOF can guarantee. */
   follow(log: LogFacts | null, stop: OrderlyStop | null): void {
     if (this.isSettled) this.#earlier = [];
     this.#stoppedAt = stop && (this.#stoppedAt ?? stop.history);
     if (log?.keeps !== 'synced') this.#syncedFromPosition = null;
     else if (!log.awaitsMark) this.#syncedFromPosition ??= log.position;
     const stopped: LogClaim | null = this.#stoppedAt && { kind: 'stopped', history: this.#stoppedAt };
-    // A stop can be cut short, so its claim does not replace a true one before the files have reached that place.
+    // A shutdown can be interrupted, so the claim `stopped` does not replace a true claim before the files have reached its position.
     const next = stop?.isSaved === true ? stopped : (this.#claimOf(log) ?? stopped);
     const isPossible =
       log !== null &&
@@ -118,7 +118,7 @@ export class LogClaims {
   #claimOf(log: LogFacts | null): LogClaim | null {
     if (log === null || log.id === null || log.keeps === 'nothing') return null;
     if (log.syncedPosition >= (this.#syncedFromPosition ?? Infinity)) return { kind: 'synced', log: log.id };
-    // A copy that has just become whole may have the last writes only in memory.
+    // A server that has just become intact may have the last writes only in memory.
     const hasAll = this.current !== null || log.isWritten;
     return log.cacheId === null || !hasAll ? null : { kind: 'written', log: log.id, cache: log.cacheId };
   }

@@ -1,4 +1,7 @@
-/** Where a candidate asks for the other members. They may have changed their addresses, or be unknown to its record. */
+/**
+ * The addresses at which a candidate polls the other members. Members may have changed their addresses, or be missing from the candidate's
+ * record.
+ */
 import { addressesOf, bestAddress, hasAddress, isSameAddress, localAddressesOf } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
 import { hasLedAlone, isOtherGroup } from './following.js';
@@ -22,14 +25,14 @@ import type { VoterState } from './voter-state.js';
 const HINT_ROUNDS = 2;
 
 export class MemberSearch {
-  /** Further places at which members may be. */
+  /** Further addresses at which members may be. */
   #hints: readonly MemberAddress[] = [];
   #hintRoundsLeft = HINT_ROUNDS;
   #endMs = Infinity;
 
   constructor(
     private readonly member: VoterState,
-    /** The latest record that the candidate knows of. It names the members to ask. */
+    /** The latest membership record that the candidate knows. It names the members to poll. */
     public record: GroupRecord,
   ) {}
 
@@ -40,7 +43,7 @@ export class MemberSearch {
     return this.#allAddresses(step);
   }
 
-  /** Takes a later record. Returns true if it has addresses that the candidate has not asked. */
+  /** Adopts a later membership record. Returns true if it has addresses that the candidate has not polled. */
   learnsOfMembers(step: Step, latest: GroupRecord): boolean {
     if (compareRecords(latest, this.record) <= 0) return false;
     const asked = this.#allAddresses(step);
@@ -61,8 +64,8 @@ export class MemberSearch {
   }
 
   /**
-   * Whether the candidate and the members that have answered are too few to serve. During a change that applies to the former
-   * membership too. One member may answer at two addresses.
+   * Whether the candidate and the members that have responded are too few to serve. During a membership change the former membership is
+   * checked too. One member may respond at two addresses.
    */
   lacksMembers(answers: readonly GroupAnswer[]): boolean {
     const isFound = ({ id }: GroupMember): boolean =>
@@ -72,14 +75,17 @@ export class MemberSearch {
     );
   }
 
-  /** A copy that does not count may have just synchronised. It would lose to the new master what the others have lost. */
+  /**
+   * Whether to wait briefly for an out-of-sync member that has not responded. It may have just synchronised, and would lose to the new
+   * master the writes that the others have lost.
+   */
   awaitsCopy({ nowMs }: Step, answers: readonly GroupAnswer[]): boolean {
     return (
       nowMs < this.#endMs && this.record.away.some((id) => !answers.some((each) => answersFor(each, id)))
     );
   }
 
-  /** Whether the poll waits for a voter that the last master has not recorded as away. */
+  /** Whether the poll waits for a voter that the last master has not recorded as out of sync. */
   awaitsPresentVoter({ facts }: Step, poll: Poll, silentId?: MemberId): boolean {
     const present = this.#others.filter(({ id }) => id !== silentId && !this.record.away.includes(id));
     return addressesOf(this.record, present, facts.master?.host ?? null).some((each) =>
@@ -104,7 +110,7 @@ export class MemberSearch {
       .map(({ address }) => address);
   }
 
-  /** The vote uses a local address or a hint only if a member has answered there. */
+  /** The addresses for the vote. A local address or a hint is used only if a member has responded there. */
   voteAddresses(step: Step, own: GroupAnswer, preVote: Poll): readonly MemberAddress[] {
     // A server of another group may have got the address of a member. A promise would depose its master.
     const isForeign = (address: MemberAddress): boolean =>
@@ -133,7 +139,10 @@ export class MemberSearch {
   }
 }
 
-/** Whether a new server answers at an address that only this member had. It is still empty, or has copied its data since. */
+/**
+ * Whether a member has lost its files: a new server responds at an address that only this member had. The new server is still empty, or has
+ * replicated its data since.
+ */
 function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
   if (!isSameAddress(bestAddress(record, member), member)) return false;
   const fellows = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));

@@ -1,4 +1,7 @@
-/** The next record of a durable group: the steps towards the voters that the policy has chosen, and the copies that count. */
+/**
+ * Computes the next membership record of a durable group: the steps towards the voters that the policy has chosen, and which of them are in
+ * sync.
+ */
 import { isSameLocation } from './addresses.js';
 import type { GroupAnswer } from './answer.js';
 import type { Victory } from './candidacy.js';
@@ -22,9 +25,9 @@ export interface MembershipFacts {
   readonly formerIds: readonly MemberId[];
   /** The replicas that have a record of this term and respond. */
   readonly replicas: readonly GroupMember[];
-  /** The configured witness, if it responds. Any other one goes when the group can spare it. */
+  /** The configured witness, if it responds. Any other witness is removed when the group can do without it. */
   readonly witness: GroupMember | null;
-  /** For how long each other member has been away. */
+  /** How long each absent member has been absent. */
   readonly absentMs: ReadonlyMap<MemberId, number>;
   /** The absent members that are about to connect: they have just elected this master, or have just lost their links. */
   readonly expected: readonly MemberId[];
@@ -32,13 +35,13 @@ export interface MembershipFacts {
   readonly retired: ReadonlySet<MemberId>;
   /** `min-replicas-to-acknowledge` */
   readonly acknowledgements: number;
-  /** No write beyond this place has been acknowledged. */
+  /** No write beyond this position has been acknowledged. */
   readonly acknowledged: HistoryPosition;
 }
 
 export type Voters = Membership & Pick<GroupRecord, 'list'>;
 
-/** The voters that are to follow those of a record that is not joint. */
+/** Chooses the next voters, given a record that is not joint. */
 export type VoterChoice = (record: GroupRecord, facts: MembershipFacts) => Voters;
 
 export interface VoterPolicy {
@@ -46,11 +49,11 @@ export interface VoterPolicy {
   expectedCount(server: ServerFacts): number;
   /** False for a replica that can never get a vote. */
   mayJoin(record: GroupRecord, replica: GroupAnswer): boolean;
-  /** @param answers those of the replicas and witnesses that respond */
+  /** @param responses the statuses of the replicas and witnesses that respond */
   choice(server: ServerFacts, answers: readonly GroupAnswer[]): VoterChoice;
-  /** Whether a server that was elected without a vote of its own has come in the place of this voter. */
+  /** Whether the winner of an election, which was not a voter itself, has replaced this voter. */
   isPredecessor(victory: Victory, server: ServerFacts, voter: GroupMember): boolean;
-  /** The voter that makes room for such a server if it has no predecessor. */
+  /** The voter that is removed to make room for a winner that was not a voter and has no predecessor. */
   displacedBy(victory: Victory): GroupMember | undefined;
 }
 
@@ -80,14 +83,17 @@ function withVoters(record: GroupRecord, wanted: Voters): GroupRecord | null {
   return wanted.list === record.list && wanted.members.every(isRecorded) ? null : { ...record, ...wanted };
 }
 
-/** An absent copy stops counting only while writes can go on without it. Until then the next failure would need its answer. */
+/**
+ * Decides which members are out of sync. An absent member is marked so only if writes can go on without it. Until then the next failover
+ * would need its response.
+ */
 function withCounting(before: GroupRecord, members: GroupRecord, facts: MembershipFacts): GroupRecord {
   const ids = allMembers(members).map(({ id }) => id);
   const witnesses = ids.filter((id) => before.witnesses.includes(id) || id === facts.witness?.id);
   const record = { ...members, witnesses };
   const isPresent = (id: MemberId): boolean => [facts.self, ...facts.replicas].some((each) => each.id === id);
   const absent = ids.filter((id) => !isPresent(id) && !witnesses.includes(id)).sort();
-  // An absent voter of an old record may not know that copies can stop counting.
+  // An absent voter of an old record may not know that members can be marked as out of sync.
   const rules = absent.length === 0 ? 2 : before.rules;
   const short = membershipsOf(record).filter(
     (each) => facts.replicas.filter(({ id }) => hasMember(each, id)).length < each.acknowledgements,
@@ -104,9 +110,9 @@ function withCounting(before: GroupRecord, members: GroupRecord, facts: Membersh
 }
 
 /**
- * The record that takes back a joint record, because the master wants other members or another setting by now; null if it
- * still wants the same. Only the master that wrote the joint record may take it back. A later master cannot know whether
- * the change was completed on a member that it has not heard from.
+ * The record that reverts a joint record, because the master now wants other members or another setting; null if it still wants the same.
+ * Only the master that wrote the joint record may revert it. A later master cannot know whether the change was completed on a member that
+ * it has not heard from.
  */
 export function revertedRecord(
   joint: GroupRecord,

@@ -1,4 +1,4 @@
-/** The state that a voter of a durable group keeps over a restart, and its text in `durable-group-file`. */
+/** The state that a voter of a durable group keeps across restarts, and its format in `durable-group-file`. */
 import * as v from 'valibot';
 import { formatRecord, recordShape, type GroupRecord } from './group-record.js';
 import { claimShape, writtenClaim, type LogClaim } from './log-claim.js';
@@ -18,7 +18,7 @@ export interface PersistentState {
   readonly older: OlderState;
 }
 
-/** @param origin tells the file from its copies (replication/group/group-file.ts) */
+/** @param origin distinguishes the group file from copies of it (replication/group/group-file.ts) */
 export function formatState(state: PersistentState, origin?: string): string {
   const { id, formerIds, inheritedIds, promised, record, claim, older } = state;
   const fields = {
@@ -36,7 +36,7 @@ export function formatState(state: PersistentState, origin?: string): string {
   return `${JSON.stringify(fields, null, 2)}\n`;
 }
 
-/** The text of a state whose server starts as a recovering one. */
+/** Removes the durability claim from the text of a group file, so that its server starts as recovering. */
 export function withoutClaim(text: string): string {
   const fields = decodeJson(text, v.looseObject({}));
   return fields === null ? text : `${JSON.stringify({ ...fields, claim: undefined }, null, 2)}\n`;

@@ -1,6 +1,7 @@
 /**
- * The choices that the core of a durable group leaves to a policy (policies/): when to campaign, whom to ask, to follow and to make a voter.
- * A policy can delay an election or begin a needless one. It cannot lose a write, because only the core promises, counts and commits.
+ * The choices that the core of a durable group leaves to a policy (policies/): when to campaign, whom to poll, whom to follow and whom to
+ * make a voter. A policy can delay an election or start a needless one. It cannot lose a write, because only the core votes, counts and
+ * commits.
  */
 import type { GroupAnswer } from './answer.js';
 import type { Defeat, Outcome } from './candidacy.js';
@@ -30,7 +31,7 @@ export interface Core {
   answer(moment: Moment): GroupAnswer;
 }
 
-/** A master campaigns after its start, when it doubts that it still leads, and again after a defeat. */
+/** Why a master campaigns: it has started, it doubts that it still leads, or it retries after a lost election. */
 export type MasterOccasion = 'start' | 'doubt' | 'retry';
 
 export interface Policy {
@@ -39,21 +40,21 @@ export interface Policy {
   readonly pollIntervalMs: number;
   /** The pause before a master campaigns again. */
   retryMs(): number;
-  /** When a master steps down that has been unable to acknowledge writes since this time. */
+  /** When a master steps down if it has been unable to acknowledge writes since `unableSinceMs`. */
   stepDownAtMs(facts: ServerFacts, unableSinceMs: number): number;
-  /** As in {@link GroupAnswer}. */
+  /** Whether this server knows of no working master, as reported in {@link VoterStatus}. */
   hasLostMaster(moment: Moment): boolean;
-  /** Sets a replica's timer. Returns its campaign if that is due. */
+  /** Sets a replica's election timer. Returns the replica's campaign if one is due. */
   watchMaster(step: Step): Campaign | null;
   campaignOnRequest(request: CampaignRequest): Campaign;
   campaignOfMaster(occasion: MasterOccasion): Campaign;
-  /** Whether a master without a record begins a group. Otherwise it waits for an elected master, or for an operator. */
+  /** Whether a master without a membership record founds a group. Otherwise it waits for an elected master, or for an operator. */
   mayFoundGroup(facts: ServerFacts): boolean;
 
-  // Whom to ask.
-  /** A candidate asks these addresses besides those of its record. */
+  // Whom to poll.
+  /** The addresses that a candidate polls in addition to those in its record. */
   furtherAddresses(facts: ServerFacts): readonly MemberAddress[];
-  /** It asks these when too few voters answer. */
+  /** The addresses that a candidate polls when too few voters respond. */
   fallbackAddresses(facts: ServerFacts): readonly MemberAddress[];
   /** The servers to which a leader announces itself. `missing` has the addresses of the voters that are not connected. */
   announcementAddresses(
@@ -66,7 +67,7 @@ export interface Policy {
   readonly voters: VoterPolicy;
 
   // Whom to follow.
-  /** The master to which a replica goes on from the server that it has reached; null if it stays. */
+  /** The master to which a replica moves on from the upstream server that it has reached; null if it stays. */
   masterBehind(own: GroupAnswer, upstream: GroupAnswer): MemberAddress | null;
   /** This master has lost an election. Returns true if the policy has found it a master. */
   followWinner(step: Step, defeat: Defeat): boolean;
@@ -89,28 +90,31 @@ export interface Tally {
   readonly record: GroupRecord;
   readonly own: GroupAnswer;
   readonly peers: readonly GroupAnswer[];
-  /** The members at whose addresses a new server has answered. */
+  /** The members at whose addresses a new server has responded. */
   readonly wiped: readonly MemberId[];
 }
 
-/** A defeat ends the candidacy, and `wait` waits for further answers. Null is no objection. */
+/**
+ * What keeps a candidate from requesting votes: a lost election ends the candidacy, and `wait` waits for further responses. Null if nothing
+ * does.
+ */
 export type Objection = Defeat | 'wait' | null;
 
 /** The policy of one candidacy. */
 export interface Campaign {
   /** The server counts as a candidate only from its vote on, so its clients do not wait for the pre-vote. */
   readonly isTentative: boolean;
-  /** How often the candidate begins again after another one has outbid it. */
+  /** How many times the candidate retries after another candidate has superseded it with a later term. */
   readonly retries: number;
-  /** A pre-vote has begun that is of no use without an answer. */
+  /** Called at the start of a pre-vote that cannot succeed without a response from another server. */
   onPreVote?(poll: Poll): void;
   /** Whether the candidate gives up because this master leads. */
   yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean;
-  /** Whether the servers with more data have had their time. */
+  /** Whether the servers with more data have had their time to win, and have not won. */
   haveRivalsFailed(nowMs: number): boolean;
-  /** The defeat of a candidate that could not win. */
+  /** The result for a candidate whose pre-vote shows that it cannot win. */
   concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat;
-  /** Why a candidate that could win asks for no promises. */
+  /** Why a candidate that could win requests no votes. */
   objection(step: Step, tally: Tally): Objection;
   conclude(step: Step, outcome: Outcome): void;
 }

@@ -1,4 +1,4 @@
-/** One question to several members of a durable group, and their answers. */
+/** One request to several members of a durable group, and their responses. */
 import type { GroupAnswer } from './answer.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from './group-record.js';
 import { invariant } from './invariant.js';
@@ -13,7 +13,7 @@ export interface AddressedAnswer {
   readonly peerHost?: string;
 }
 
-/** The members that may have to save something before they answer. */
+/** The members that may have to write to disk before they respond. */
 export interface PendingWrites {
   readonly addresses: readonly MemberAddress[];
   readonly timeoutMs?: number;
@@ -24,13 +24,13 @@ export class Poll {
   readonly refusing: MemberAddress[] = [];
   /** The number of addresses that have refused, or could not be reached. */
   failures = 0;
-  /** The time until the first answer; null before it, and if members had to save something. */
+  /** The time until the first response; null before it, and if members had to write to disk first. */
   firstAnswerMs: number | null = null;
-  /** The deadlines by address. */
+  /** The deadline of each outstanding response, by address. */
   readonly #awaited: Map<string, number>;
   #isExtended = false;
   #repeatMs = Infinity;
-  /** The addresses that have failed, and when they are asked again. */
+  /** The addresses that have failed, and when they are polled again. */
   #repetition: { readonly addresses: MemberAddress[]; readonly atMs: number } | null = null;
   readonly #repeatedAtMs = new Map<string, number>();
 
@@ -48,8 +48,10 @@ export class Poll {
   }
 
   /**
-   * For a pre-vote that is of no use without an answer. It waits longer for the first one, and twice its time for the others.
-   * @param repeatMs until then an address that has failed is asked again after this time, because its server may be starting
+   * Extends the timeout of a pre-vote that cannot succeed without a response: it waits longer for the first response, and twice that
+   * response's time for the others.
+   * @param repeatMs until the first response, an address that has failed is polled again after this time, because its server may be
+   * starting
    */
   awaitFirstAnswer(repeatMs = Infinity): void {
     invariant(this.writes.addresses.length === 0, 'a request for a promise is not repeated');
@@ -67,7 +69,7 @@ export class Poll {
     return this.#repeatedAtMs.get(address) ?? this.startMs;
   }
 
-  /** Returns the addresses to ask again now. */
+  /** Returns the addresses to poll again now. */
   repeat(nowMs: number): readonly MemberAddress[] {
     const repetition = this.#repetition;
     if (repetition === null || nowMs < repetition.atMs) return [];
@@ -107,22 +109,25 @@ export class Poll {
     if (this.#isExtended) this.#waitUpTo(timeoutMsAfter(answerMs));
   }
 
-  /** Gives up the answers that are missing at this time. */
+  /** Stops waiting for the responses whose deadlines have passed at `nowMs`. */
   expire(nowMs = Infinity): void {
     for (const [address, deadlineMs] of this.#awaited) if (deadlineMs <= nowMs) this.#awaited.delete(address);
   }
 }
 
-/** On a busy machine or over a long distance all members are slow, and a new poll would be no faster. */
+/**
+ * The poll timeout, scaled by an observed response time. On a busy machine or over a long distance all members are slow, and a new poll
+ * would be no faster.
+ */
 function timeoutMsAfter(answerMs: number): number {
   return Math.min(STALL_MS, Math.max(RESPONSE_MS, 2 * answerMs));
 }
 
-/** Runs one poll at a time. Late answers to an earlier poll are ignored, because they were given without the new promise. */
+/** Runs one poll at a time. Late responses to an earlier poll are ignored, because they were sent without the new promise. */
 export class Poller {
   #current: Poll | null = null;
   #lastId = 0;
-  /** The latest {@link Poll.firstAnswerMs}. The next poll sets its timeout by it. */
+  /** The latest {@link Poll.firstResponseMs}, from which the next poll derives its timeout. */
   #usualAnswerMs = 0;
 
   get wakeAtMs(): number {
@@ -130,8 +135,8 @@ export class Poller {
   }
 
   /**
-   * Uses the connections of the poll before it.
-   * @param leading the record of a master that asks
+   * Starts a poll, reusing the connections of the previous one.
+   * @param leading the membership record, if the poll comes from a leading master
    */
   begin(
     { nowMs, actions }: Step,

@@ -1,12 +1,12 @@
 /**
- * A master asks the voters that are not its replicas. So a witness gets its record, and the servers that the policy names
- * learn whom to follow. A master that has too few replicas also finds out why they are missing:
+ * A master polls the voters that are not its replicas. That is how a witness gets the membership record, and how the servers that the
+ * policy names learn whom to follow. A master with too few replicas also finds out why they are missing:
  *
- * - Members that do not answer, or that try in vain to follow this master, may be cut off from it. The master is then
- *   isolated, and must be replaced if the others can go on.
- * - Members that answer and follow another address only need an order to follow this master. Sentinels give that order
- *   only while the master looks healthy, so these members do not make it isolated.
- * - Members that refuse to answer could not vote for another master either.
+ * - Members that do not respond, or that try in vain to follow this master, may be partitioned from it. The master is then isolated, and
+ *   must be replaced if the others can go on.
+ * - Members that respond and follow another address only need a REPLICAOF. Sentinels send that only while the master looks healthy, so
+ *   these members do not make it isolated.
+ * - Members that reject the poll could not vote for another master either.
  * - Another id at a member's address can mean that the member's machine was replaced.
  */
 import { addressesOf, hasTakenPlace, isSameAddress, localAddressesOf } from './addresses.js';
@@ -29,7 +29,7 @@ export class QuorumCheck {
   #poll: Poll | null = null;
   /** The last poll that has ended. */
   #lastPoll: Poll | null = null;
-  /** The last record that was sent to those that must learn it at once. */
+  /** The last membership record that was sent to the servers that must learn it immediately. */
   #announced: GroupRecord | null = null;
 
   constructor(
@@ -46,7 +46,7 @@ export class QuorumCheck {
     return this.#poll === null ? this.#nextPollMs : Infinity;
   }
 
-  /** Asks again at once, because a new replica may have replaced a missing member or the witness. */
+  /** Polls again immediately, because a new replica may have replaced a missing member or the witness. */
   hurry(): void {
     if (this.isShort || this.witnesses.addresses.length > 0) this.#nextPollMs = -Infinity;
   }
@@ -109,7 +109,7 @@ export class QuorumCheck {
     });
   }
 
-  /** The connection to a witness stays open. */
+  /** Ends a completed poll. The connection to a witness stays open. */
   #finishPoll(step: Step): void {
     if (this.#poll?.isComplete !== true) return;
     this.#lastPoll = this.#poll;
@@ -117,7 +117,7 @@ export class QuorumCheck {
     if (this.witnesses.responsiveAddresses.length === 0) this.poller.end(step);
   }
 
-  /** The members whose machines were replaced by one of these servers, which have no file that names the old id. */
+  /** The members whose machines were replaced by one of `servers`, which have no group file that names the old id. */
   replacedBy(record: GroupRecord, servers: readonly GroupMember[]): readonly MemberId[] {
     const answers = this.answers;
     const isAlive = (old: GroupMember): boolean =>
@@ -147,7 +147,10 @@ export class QuorumCheck {
     });
   }
 
-  /** A group that is too small to acknowledge writes lacks nothing that another master would have. */
+  /**
+   * Whether too few replicas are available to acknowledge a write. False for a group that is too small anyway, because another master would
+   * do no better.
+   */
   #lacksQuorum(record: GroupRecord, isAvailable: (member: GroupMember) => boolean): boolean {
     return membershipsOf(record).some((membership) => {
       const available = membership.members.filter((each) => each.id !== record.master && isAvailable(each));

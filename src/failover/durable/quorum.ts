@@ -13,7 +13,7 @@ import type { MemberId } from './term.js';
 export interface Confirmations {
   /** The replicas and witnesses that have the record on disk. */
   readonly informed: ReadonlySet<MemberId>;
-  /** For a retired id, the id of the replica that has inherited its promises and follows this master. */
+  /** Maps a retired id to its heir: the replica that has inherited its promises and follows this master. */
   readonly heirs?: ReadonlyMap<MemberId, MemberId>;
   /** Ids that no server will use again. */
   readonly retired: ReadonlySet<MemberId>;
@@ -21,13 +21,13 @@ export interface Confirmations {
   readonly formerIds: readonly MemberId[];
 }
 
-/** The condition for the acknowledgement of a write: so many of these replicas have it. */
+/** A condition for acknowledging a write: `needed` of these replicas must have it. */
 export interface Requirement {
   readonly replicas: readonly MemberId[];
   readonly needed: number;
 }
 
-/** Any `size` of these copies may be the only ones with an acknowledged write. */
+/** The possible write quorums: any `size` of these servers may be the only ones with an acknowledged write. */
 export interface WriteSets {
   readonly membership: Membership;
   readonly copies: readonly GroupMember[];
@@ -39,7 +39,7 @@ export function isFormed({ members, acknowledgements }: Membership): boolean {
   return members.length > acknowledgements;
 }
 
-/** The same for the old or the new members of a record. */
+/** Whether the old or the new membership of a record has enough members to acknowledge a write. */
 export function hasFormed(record: GroupRecord): boolean {
   return membershipsOf(record).some(isFormed);
 }
@@ -67,7 +67,7 @@ export function acknowledgementsNeeded(
   return membership.acknowledgements + (namesMaster || !isFormed(membership) ? 0 : 1);
 }
 
-/** The members with data whose acknowledgements count. */
+/** The members with data that are in sync, so that their acknowledgements count. */
 export function countedCopies({ witnesses, away }: GroupRecord, { members }: Membership): GroupMember[] {
   return members.filter(({ id }) => !witnesses.includes(id) && !away.includes(id));
 }
@@ -76,13 +76,16 @@ export function hasWitness({ witnesses }: GroupRecord, membership: Membership): 
   return witnesses.some((id) => hasMember(membership, id));
 }
 
-/** The copy that alone counts beside a witness; null in any other group. */
+/** In a group with a witness: the only server that is in sync; null if there are several, and in any other group. */
 export function onlyCopyOf(record: GroupRecord): GroupMember | null {
   const copies = countedCopies(record, record);
   return hasWitness(record, record) && copies.length === 1 ? copies[0] : null;
 }
 
-/** With a witness the master needs no more replicas than count, because no other copy can be elected without it. */
+/**
+ * The conditions for acknowledging a write under a record. With a witness the master needs no more replicas than are in sync, because no
+ * out-of-sync server can be elected without it.
+ */
 export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId[]): Requirement[] {
   return membershipsOf(record).map((membership) => {
     const replicas = countedCopies(record, membership).flatMap(({ id }) =>
@@ -93,7 +96,7 @@ export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId
   });
 }
 
-/** Where the acknowledged writes can be that a history may lack. The record can be ahead of the data. */
+/** The sets of servers that may hold acknowledged writes which `history` lacks. The record can be ahead of the data. */
 export function writeSets(record: GroupRecord, history: HistoryPosition): WriteSets[] {
   const lacksEarlier = record.since !== null && compareHistories(history, record.since) < 0;
   return membershipsOf(record).flatMap((membership) => {
@@ -115,9 +118,9 @@ export function isCommitted(record: GroupRecord, confirmations: Confirmations): 
 /**
  * Whether as many replicas of one membership have the record as must have a write, or all of them in a smaller group.
  *
- * A retired id never votes again. If its heir follows this master, it has not voted for a later one either, so the heir
- * stands in for it, unless that server counts already. Any other retired id may have voted before. It counts only if the
- * members without the record are too few to have acknowledged a write under another master.
+ * A retired id never votes again. If its heir (the server that has inherited its group file) follows this master, the id has not voted for
+ * a later master either, so the heir stands in for it, unless the heir is counted already. Any other retired id may have voted before it
+ * retired. It counts only if the members without the record are too few to have acknowledged a write under another master.
  */
 export function hasQuorum(
   record: GroupRecord,

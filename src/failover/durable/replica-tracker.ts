@@ -1,8 +1,8 @@
 /**
- * The master's view of its replicas during one term: which ones count, and which ones respond.
+ * The master's view of its replicas during one term: whose acknowledgements count, and which ones respond.
  *
- * A replica counts only after it has applied a record of this term. Otherwise it could acknowledge writes of a term that
- * it does not know, and later report a history that is shorter than its real one.
+ * A replica's acknowledgements count only after it has applied a membership record of this term. Otherwise it could acknowledge writes of a
+ * term that it does not know, and later report a history that is shorter than its real one.
  */
 import { isSameAddress } from './addresses.js';
 import type { GroupMember } from './group-record.js';
@@ -11,7 +11,7 @@ import type { MemberId } from './term.js';
 import { SILENCE_MS } from './times.js';
 
 interface Progress {
-  /** The replica counts when it has reached this offset. Null: no record is on its way. Infinity: one is being appended. */
+  /** The offset from which the replica's acknowledgements count. Null: no record is on its way. Infinity: one is being appended. */
   joinOffset: number | null;
   isCounted: boolean;
   ackOffset: number;
@@ -24,8 +24,8 @@ export class ReplicaTracker {
   #progress = new Map<number, Progress>();
 
   /**
-   * Takes the present offsets of the replicas. Returns true if another replica counts.
-   * @param recordOffset the offset after the present record
+   * Updates the replicas' offsets. Returns true if the acknowledgements of another replica have begun to count.
+   * @param recordOffset the offset after the current record
    */
   observe({ nowMs, facts, actions }: Step, recordOffset: number): boolean {
     const known = this.#progress;
@@ -60,12 +60,12 @@ export class ReplicaTracker {
     return hasJoined;
   }
 
-  /** A replica gets the stream, and does not count yet. */
+  /** Whether a replica receives the stream, but its acknowledgements do not count yet. */
   get hasUncounted(): boolean {
     return [...this.#progress.values()].some(({ isCounted }) => !isCounted);
   }
 
-  /** A replica has loaded the dataset, and needs a record in its stream. */
+  /** Whether a replica has loaded the dataset, and needs a membership record in its stream. */
   get needsRecord(): boolean {
     return [...this.#progress.values()].some(
       ({ joinOffset, ackOffset }) => joinOffset === null && ackOffset >= 0,
@@ -83,7 +83,7 @@ export class ReplicaTracker {
     }
   }
 
-  /** The counted replicas that have reached an offset, and have saved its record. */
+  /** The replicas whose acknowledgements count, that have reached `offset`, and that have persisted the records up to it. */
   informed(replicas: readonly ReplicaLink[], offset: number): Set<MemberId> {
     const informed = replicas.filter(
       (replica) => this.isCounted(replica) && replica.countedOffset >= offset && replica.hasSavedRecords,
@@ -100,7 +100,9 @@ export class ReplicaTracker {
     return this.#progress.get(link)?.isCounted === true;
   }
 
-  /** The time at which a replica counts as absent unless it responds before. A replica that gets a snapshot sends nothing. */
+  /**
+   * When a replica is considered absent unless it responds first. Infinity during a snapshot transfer, in which a replica sends nothing.
+   */
   silentAtMs(replica: ReplicaLink, nowMs: number): number {
     if (!replica.isOnline) return Infinity;
     const progress = this.#progress.get(replica.link);

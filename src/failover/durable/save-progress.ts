@@ -13,7 +13,7 @@ export class SaveProgress {
   #writingRevision: number | null = null;
   #writingSinceMs = 0;
   #isStalled = false;
-  /** The last write, if it has failed. */
+  /** The last write of the group file, if it has failed. */
   #failure: { readonly revision: number; readonly retryAtMs: number } | null = null;
 
   /** The revision of the present state. */
@@ -33,13 +33,16 @@ export class SaveProgress {
     return this.#savedRevision >= revision;
   }
 
-  /** Whether the last write had this revision in it and has failed, or the present write does not end. */
+  /** Whether `revision` is unsaved because the last write, which included it, has failed, or because the current write hangs. */
   hasFailed(revision: number): boolean {
     if (this.#isStalled) return !this.hasSaved(revision);
     return this.#failure !== null && this.#failure.revision >= revision && !this.hasSaved(revision);
   }
 
-  /** Whether a wait of this length should go on. A write that has hung, or that follows a failed one, gets its full time again. */
+  /**
+   * Whether to keep waiting for the save after `waitedMs`. A write that has hung, or that follows a failed one, gets its full timeout
+   * again.
+   */
   isWorthWaiting(waitedMs: number): boolean {
     return !this.isFailing || (this.#writingRevision !== null && waitedMs < this.#limitMs);
   }
@@ -48,14 +51,14 @@ export class SaveProgress {
     return STALL_MS + savingDelayMs([this.pace]);
   }
 
-  /** Returns true when the present write begins to count as failed. */
+  /** Returns true once, when the current write has taken so long that it is considered failed. */
   noteTime(nowMs: number): boolean {
     if (this.#isStalled || this.#writingRevision === null) return false;
     this.#isStalled = nowMs - this.#writingSinceMs >= this.#limitMs;
     return this.#isStalled;
   }
 
-  /** Returns the revision of the change. */
+  /** Registers a change of the persistent state, and returns its revision. */
   noteChange(): number {
     return ++this.#revision;
   }

@@ -6,9 +6,9 @@ import { hasFormed } from './quorum.js';
 const KEPT_DISSOLVED_GROUPS = 8;
 
 export class SeenPeers {
-  /** The groups that this master has ended, the latest first. */
+  /** The groups that this master has dissolved, the latest first. */
   dissolved: readonly DissolvedGroup[] = [];
-  /** The last introductions of the replicas that have come to this master. */
+  /** The latest statuses of the replicas that have connected to this master. */
   replicas: readonly GroupAnswer[] = [];
   /** Since durable mode is on, this server has met a member of a group that may have acknowledged writes. */
   hasMetGroup = false;

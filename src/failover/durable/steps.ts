@@ -9,8 +9,8 @@ import type { MemberId, Term } from './term.js';
 /**
  * Why a caller wants a server to campaign. Only the cluster has the last two reasons.
  *
- * - `ordered`: an operator or a sentinel has chosen it. It tries again if another candidate outbids it.
- * - `master-failed`: the cluster replaces its master. It yields to another candidate.
+ * - `ordered`: an operator or a sentinel has chosen the server. It retries if another candidate has a later term.
+ * - `master-failed`: the cluster replaces the server's master. The server yields to another candidate.
  * - `master-lost`: the same, but only this replica says that the master is gone. Enough other members must say so too.
  */
 export type CampaignCause = 'ordered' | 'master-failed' | 'master-lost';
@@ -20,7 +20,7 @@ export interface CampaignRequest {
   readonly cause: CampaignCause;
 }
 
-/** A server refuses while it loads its dataset, cannot save a promise, or is not in durable mode. */
+/** The result of polling one server. A server refuses while it loads its dataset, cannot persist a promise, or is not in durable mode. */
 export type AskResult = GroupAnswer | 'refused' | 'unreachable';
 
 /** One connection of a replica to this server. */
@@ -32,46 +32,46 @@ export interface ReplicaLink {
   readonly hasCheckedMaster: boolean;
   /** The address that this server sees, or that the replica has announced. */
   readonly address: MemberAddress;
-  /** The replica gets the stream. */
+  /** The replica receives the replication stream. */
   readonly isOnline: boolean;
-  /** -1 before the first acknowledgement. */
+  /** The offset that the replica has acknowledged; -1 before its first acknowledgement. */
   readonly ackOffset: number;
-  /** The part of that on which the group may count. */
+  /** The part of `ackOffset` that counts toward the write quorum. */
   readonly countedOffset: number;
-  /** Beyond `ackOffset` while a large command or transaction arrives. */
+  /** The offset that the replica has received. It is beyond `ackOffset` while a large command or transaction arrives. */
   readonly receivedOffset: number;
   /** The records up to `ackOffset` are on the replica's disk. */
   readonly hasSavedRecords: boolean;
   /** The replica's offset at a partial resynchronisation; null after a snapshot. */
   readonly resumedOffset: number | null;
   readonly silentMs: number;
-  /** The time since a slow command last explained its silence or its lack of progress. */
+  /** The time since a slow command last explained the replica's silence or lack of progress. */
   readonly unexcusedMs?: number;
 }
 
-/** A replica, and the place of its dataset with the stored term. */
+/** The replica to catch up from, and the position of its dataset, with the term in its stored form. */
 export interface CatchUpSource {
   readonly address: MemberAddress;
   readonly term: string;
   readonly offset: number;
 }
 
-/** The append-only log. */
+/** The state of the AOF. */
 export interface LogFacts {
-  /** What a restart would find of each write that is acknowledged now. */
+  /** How durable a write is when it is acknowledged now: fsynced, written to the kernel, or neither. */
   readonly keeps: 'synced' | 'written' | 'nothing';
-  /** The log is wanted, and its first base is not complete. */
+  /** The AOF is enabled, but its first base file is not complete. */
   readonly isBeingBuilt: boolean;
-  /** Writes are refused, because the log cannot be written. */
+  /** Writes are rejected, because the AOF cannot be written. */
   readonly isFailing: boolean;
-  /** The kernel has all of it. */
+  /** All of the AOF has been written to the kernel. */
   readonly isWritten: boolean;
-  /** The term of the last record is not in it yet. */
+  /** The AOF has no position mark with the term of the last membership record yet. */
   readonly awaitsMark: boolean;
-  /** The identities of its folder and of the kernel's cache; null if they are unknown. */
+  /** The identities of the AOF's directory and of the kernel's page cache; null if they are unknown. */
   readonly id: string | null;
   readonly cacheId: string | null;
-  /** Its bytes since the start of the process, and how many of them are on disk. */
+  /** The bytes appended to the AOF since the process started, and how many of them are synced. */
   readonly position: number;
   readonly syncedPosition: number;
 }
@@ -85,11 +85,11 @@ export interface ServerFacts {
   readonly isLinkUp: boolean;
   /** The link has worked, and now the master's port refuses connections. */
   readonly isMasterRefusing: boolean;
-  /** This replica receives or loads a snapshot, or loads its log again. */
+  /** This replica is receiving or loading a snapshot, or reloading its AOF. */
   readonly isSynchronising: boolean;
   /** The time since the last bytes of this master's stream or snapshot; Infinity if there were none. */
   readonly masterSilentMs: number;
-  /** The time until the master's whole machine counts as silent, and negative afterwards. Only a member of `vedette serve` can tell. */
+  /** The time until the master's machine is considered silent, and negative afterwards. Known only under `vedette serve`. */
   readonly machineSilentInMs?: number;
   /** The offset of this server's dataset in the replication stream, and its stored term (history.ts). */
   readonly offset: number;
@@ -100,7 +100,7 @@ export interface ServerFacts {
   readonly isEmpty: boolean;
   /** The address at which replicas reach this server. The host is empty while none is connected. */
   readonly address: MemberAddress;
-  /** The same without an announced address. */
+  /** The address at which replicas reach this server, ignoring any announced address. */
   readonly localAddress: MemberAddress;
   /** The replicas in durable mode, in the order in which they have connected. */
   readonly replicas: readonly ReplicaLink[];
@@ -116,19 +116,19 @@ export interface ServerFacts {
   readonly leaseMs: number;
   readonly peers: readonly MemberAddress[];
   readonly witness: MemberAddress | null;
-  /** Only under `vedette serve`. */
+  /** The member name and desired membership; only under `vedette serve`. */
   readonly declaration?: Declaration;
-  /** How far the final work of a shutdown has got with the data files; null at other times. */
+  /** The progress of a shutdown in saving the data files; null if no shutdown is in progress. */
   readonly stop: 'saving' | 'saved' | null;
-  /** False during a hand-over, in which the new master must reach the end of the stream. */
+  /** Whether records may be appended to the stream. False during a switchover, in which the new master must reach the end of the stream. */
   readonly mayAppend: boolean;
   readonly log: LogFacts;
-  /** Replies wait for an fsync of the log that does not end. */
+  /** Replies are waiting for an fsync of the AOF that hangs. */
   readonly isLogStalled: boolean;
-  /** An fsync of the log has not ended for long, whether or not a reply waits for it. */
+  /** An fsync of the AOF has been running for long, whether or not a reply waits for it. */
   readonly isFsyncOverdue: boolean;
   readonly usualFsyncMs?: number;
-  /** As in {@link GroupAnswer}. */
+  /** These fields have the meanings of their counterparts in {@link VoterStatus}. */
   readonly priority: number;
   readonly isInPreferredZone?: boolean;
   readonly handicap?: number;
@@ -137,14 +137,14 @@ export interface ServerFacts {
   readonly hasLostMaster: boolean;
 }
 
-/** The last known place of a dataset that was loaded at the start. */
+/** The last known position of a dataset that was loaded at startup. */
 export interface LoadedDataset {
   readonly replicationId: string;
   readonly offset: number;
   readonly term: string | undefined;
-  /** What the log has after that place: nothing, a part of one write, or complete writes. */
+  /** What the AOF has after that position: nothing (`mark`), a part of one write (`cut`), or complete writes (`unplaced`). */
   readonly ending: 'mark' | 'cut' | 'unplaced';
-  /** The dataset has commands from after that place. */
+  /** The dataset includes commands from after that position. */
   readonly isAhead: boolean;
 }
 
@@ -152,7 +152,7 @@ export interface LoadedDataset {
 export interface Start {
   readonly saved: PersistentState | null;
   readonly dataset: LoadedDataset | null;
-  /** Another program has put the content of the group file there. */
+  /** The group file was copied or restored by another program. */
   readonly isFileCopied: boolean;
 }
 
@@ -173,9 +173,9 @@ export type GroupEvent =
   | { readonly kind: 'left' }
   /** REPLCONF PREPARE. The action `vote` replies. */
   | { readonly kind: 'vote-requested'; readonly request: number; readonly term: Term }
-  /** A master has asked for this server's answer, and has sent its record along. Its connection comes from `peerHost`. */
+  /** A leading master has polled this server, and has sent its record along. Its connection comes from `peerHost`. */
   | { readonly kind: 'leader-announced'; readonly record: GroupRecord; readonly peerHost: string }
-  /** Another server has asked from there. It may have moved just before the master was lost. */
+  /** Another server has polled this one from `address`. It may have moved there just before the master was lost. */
   | { readonly kind: 'candidate-seen'; readonly address: MemberAddress }
   /** The result of the action `ask`. */
   | {
@@ -194,18 +194,24 @@ export type GroupEvent =
   | { readonly kind: 'handshake-begun' }
   /** The master's reply in the handshake; null if it is not in durable mode. */
   | { readonly kind: 'master-introduced'; readonly master: GroupAnswer | null }
-  /** The same reply of the replica to which this server hands over. That one is elected after it, and before its stream. */
+  /**
+   * The handshake reply of the replica to which this server is switching over. That replica is elected after this reply, and before it
+   * sends its stream.
+   */
   | { readonly kind: 'successor-introduced'; readonly successor: GroupAnswer }
   | { readonly kind: 'replica-introduced'; readonly replica: GroupAnswer }
   /** This replica has discarded its dataset for a snapshot, or has got the dataset of its master. */
   | { readonly kind: 'dataset-discarded' | 'synchronised' }
-  /** After `dataset-discarded` the replica has the dataset of its own log. `isIntact`: that has all that the copy had to keep. */
+  /**
+   * After `dataset-discarded` the replica has reloaded the dataset from its local AOF. `isIntact`: the AOF has every write that the replica
+   * had to keep.
+   */
   | { readonly kind: 'reloaded'; readonly dataset: LoadedDataset | null; readonly isIntact: boolean }
   /** As `synchronised`, but with another replica, after the action `catch-up`. */
   | { readonly kind: 'caught-up' };
 
 export type GroupAction =
-  /** Sends REPLCONF PREPARE. With the term `NO_TERM` the server answers without a promise. A master adds its record. */
+  /** Sends REPLCONF PREPARE. With the term `NO_TERM` the peer responds without a promise. A master adds its record. */
   | {
       readonly do: 'ask';
       readonly poll: number;
@@ -213,9 +219,9 @@ export type GroupAction =
       readonly term: Term;
       readonly leading: GroupRecord | null;
     }
-  /** Closes the connections of `ask`. */
+  /** Closes the connections that the action `ask` has opened. */
   | { readonly do: 'hang-up' }
-  /** Replies to REPLCONF PREPARE. `answer` is null if the promise cannot be saved. */
+  /** Replies to REPLCONF PREPARE. `status` is null if the promise cannot be persisted. */
   | { readonly do: 'vote'; readonly request: number; readonly answer: GroupAnswer | null }
   /** `refusal` is null if the caller may promote this server. */
   | { readonly do: 'campaign-ended'; readonly request: number; readonly refusal: string | null }
@@ -225,17 +231,17 @@ export type GroupAction =
   | { readonly do: 'count'; readonly link: number; readonly id: MemberId | null }
   /** Closes a replica's link, so that it repeats the handshake. */
   | { readonly do: 'disconnect'; readonly link: number }
-  /** Closes the link to the master at once, so that no further write of that master is acknowledged. */
+  /** Closes the link to the master immediately, so that no further write of that master is acknowledged. */
   | { readonly do: 'fence' }
   /** Repeats the handshake with the master after this turn. */
   | { readonly do: 'reconnect' }
   /** Ends the pause between two attempts to connect to the master, and an attempt that has gone silent. */
   | { readonly do: 'hurry' }
-  /** Copies the later writes of another replica after this turn. */
+  /** Fetches the later writes from another replica after this event loop turn. */
   | { readonly do: 'catch-up'; readonly source: CatchUpSource }
   /** Makes this server a replica of another one after this turn. */
   | { readonly do: 'follow'; readonly master: MemberAddress; readonly reason: string }
-  /** Makes this replica a master after this turn. It has won an election that it was not ordered to. */
+  /** Makes this replica a master after this event loop turn. It has won an election that it started by itself. */
   | { readonly do: 'promote' }
   /** Tells sentinels that a role has changed. */
   | { readonly do: 'announce' }
@@ -255,14 +261,14 @@ export interface Moment {
   readonly facts: ServerFacts;
 }
 
-/** One step of the machine, as its parts see it. They add their actions. */
+/** The context of one step of the state machine, to which its components add their actions. */
 export interface Step extends Moment {
   readonly policy: Policy;
   readonly actions: GroupAction[];
 }
 
 export interface GroupRandom {
-  /** A whole number from 0 up to, but without, `bound`. */
+  /** A random integer in [0, bound). */
   integer(bound: number): number;
   hex(length: number): string;
 }

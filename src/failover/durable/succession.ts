@@ -1,10 +1,10 @@
 /**
- * The rule of elections in a durable group. A candidate needs two things:
+ * The rule for winning an election in a durable group. A candidate needs two things:
  *
- * 1. The promises of {@link answersNeeded} voters. No earlier master can acknowledge a write or commit a record then, and the
- *    latest committed record is among the answers.
- * 2. A history at least as long as that of a whole copy in every set that could have acknowledged a write. If all copies that
- *    count have answered, the longest history is enough, because waiting would bring nothing.
+ * 1. The promises of {@link votesNeeded} voters. No earlier master can acknowledge a write or commit a record then, and the latest
+ *    committed record is among the responses.
+ * 2. A history at least as long as that of an intact server in every set that could have acknowledged a write. If all servers that are in
+ *    sync have responded, the longest history is enough, because waiting would gain nothing.
  */
 import { bestAddress } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
@@ -28,11 +28,11 @@ export type SuccessionRefusal =
   | { readonly kind: 'outbid'; readonly by: Term; readonly isMaster: boolean }
   /** The candidate has never been a member of a group. */
   | { readonly kind: 'no-member' }
-  /** The server has begun a group without the data, and a replica has those of another group. */
+  /** The server has founded a group without the data, and a replica has the data of another group. */
   | { readonly kind: 'other-group' }
-  /** The server could never get the slots of its shard. */
+  /** The cluster node has lost its nodes.conf, and could never get the slots of its shard. */
   | { readonly kind: 'stray' }
-  /** Another server has more of the data, or is better placed. */
+  /** Another server has more of the data, or ranks higher. */
   | { readonly kind: 'behind'; readonly best: MemberId }
   /** The voters that did not answer could go on under another master. */
   | {
@@ -41,21 +41,23 @@ export type SuccessionRefusal =
       readonly needed: number;
       readonly missing: readonly MemberAddress[];
     }
-  /** A write could be on these servers only. */
+  /** An acknowledged write could be only on these unresponsive servers. */
   | { readonly kind: 'missing-copies'; readonly missing: readonly MemberAddress[] }
   /** The candidate has lost its master, but too few other members have. */
   | { readonly kind: 'master-in-contact' }
   /** The candidate cannot write its promise to disk. */
   | { readonly kind: 'cannot-save' }
-  /** Too few voters can write theirs. */
+  /** Too few voters can write their promises to disk. */
   | { readonly kind: 'too-few-disks' }
   /** The server's role or its setting has changed during the election. */
   | { readonly kind: 'cancelled' };
 
 /**
- * - `member`: the record names the candidate, or an id whose file the candidate has.
+ * How the winner of an election relates to the membership record.
+ *
+ * - `member`: the record names the candidate, or an id whose group file the candidate has.
  * - `newcomer`: the candidate has all data under an id that the record does not name.
- * - `alone`: too many voters have lost their files, so the candidate begins as the only one.
+ * - `alone`: too many voters have lost their files, so the candidate starts as the only member.
  */
 export type SuccessionManner = 'member' | 'newcomer' | 'alone';
 
@@ -70,11 +72,11 @@ export type SuccessionDecision =
     }
   | { readonly kind: 'refuse'; readonly why: SuccessionRefusal };
 
-/** The facts that a candidate passes to {@link decideSuccession} together with the answers. */
+/** The facts that a candidate passes to {@link decideElection} together with the responses. */
 export interface Circumstances {
   /** No more answers will come. */
   readonly isComplete: boolean;
-  /** The members at whose addresses a new server has answered. */
+  /** The members at whose addresses a new server has responded. */
   readonly wiped: readonly MemberId[];
   /** The servers with more data have had their time, and have not won. */
   readonly haveRivalsFailed: boolean;
@@ -82,19 +84,19 @@ export interface Circumstances {
 
 type VoterIds = Pick<GroupAnswer, 'id' | 'inheritedIds'>;
 
-/** The answers of a group's servers to one poll. */
+/** The responses of a group's servers to one poll. */
 interface Ballot extends Circumstances {
   readonly record: GroupRecord;
   readonly answers: readonly GroupAnswer[];
-  /** These also include servers that have left the group. */
+  /** As `responses`, plus the servers that have left the group. */
   readonly allAnswers: readonly GroupAnswer[];
 }
 
 /**
- * As in Raft, a whole copy supports the candidate unless its own history is longer. So an unacknowledged write that only the
- * old master has does not stop an election.
+ * Decides whether the candidate wins. As in Raft, an intact server supports the candidate unless its own history is longer. So an
+ * unacknowledged write that only the old master has does not stop an election.
  *
- * @param allAnswers includes the candidate's own
+ * @param allResponses includes the candidate's own status
  */
 export function decideSuccession(
   candidate: MemberId,
@@ -133,7 +135,7 @@ export function decideSuccession(
   return refuse({ kind: 'missing-copies', missing: distinct.map((each) => bestAddress(record, each)) });
 }
 
-/** Null if the server cannot win. */
+/** How the server would win the election; null if it cannot win. */
 function mannerOf(own: GroupAnswer, ballot: Ballot): SuccessionManner | null {
   const { record, answers } = ballot;
   const memberships = membershipsOf(record);
@@ -146,17 +148,20 @@ function mannerOf(own: GroupAnswer, ballot: Ballot): SuccessionManner | null {
   return haveAllAnswered && isLongest(own, answers) ? 'alone' : null;
 }
 
-/** A newcomer begins a change of members, and only one change can be under way. A member can complete that one. */
+/**
+ * Whether the server may lead under this record. A newcomer would start a membership change, and only one can be under way; a member can
+ * complete the pending one.
+ */
 function fitsRecord(server: GroupAnswer, record: GroupRecord): boolean {
   return record.former === null || isVoter(server, record);
 }
 
-/** The record names the server, or an id whose file it has. Its copy may be recovering. */
+/** Whether the record names the server, or an id whose group file it has. The server may be recovering. */
 export function isVoter(server: VoterIds, record: GroupRecord): boolean {
   return membershipsOf(record).some((membership) => voterOf(server, membership) !== undefined);
 }
 
-/** The second rule at the top of this file. */
+/** Whether the candidate provably has every acknowledged write: the second rule at the top of this file. */
 function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   const supporters = supportersOf(own, ballot);
   if (supporters.some((each) => isLastMaster(each, ballot))) return true;
@@ -165,7 +170,9 @@ function hasAllWrites(own: GroupAnswer, ballot: Ballot): boolean {
   );
 }
 
-/** The whole copies that have no more than the candidate. So it has every write that they have acknowledged. */
+/**
+ * The intact servers whose histories are no longer than the candidate's, so that the candidate has every write that they have acknowledged.
+ */
 function supportersOf(own: GroupAnswer, ballot: Ballot): GroupAnswer[] {
   const trustsLogs = trustsRestartedCopies(own, ballot);
   return ballot.answers
@@ -174,8 +181,9 @@ function supportersOf(own: GroupAnswer, ballot: Ballot): GroupAnswer[] {
 }
 
 /**
- * A log can have been cut by hand. So a restarted copy is evidence only after all reachable servers have answered, and only if no
- * possible master among them has more than the candidate. A longer copy may reach too few servers to win, so that wait is limited.
+ * An AOF may have been truncated manually. So a restarted server is evidence only after all reachable servers have responded, and only if
+ * no possible master among them has more than the candidate. That wait is limited, because a server with a longer history may reach too few
+ * voters to win.
  */
 function trustsRestartedCopies(
   own: GroupAnswer,
@@ -187,18 +195,21 @@ function trustsRestartedCopies(
   return isComplete && (haveRivalsFailed || isLongest(own, rivals));
 }
 
-/** That master is in every set of its term, and was elected with all earlier writes. A record of the first rules does not show that. */
+/**
+ * Whether this is the record's master, which is in every write quorum of its term and was elected with all earlier writes. A record with
+ * `rules` 1 does not prove that.
+ */
 function isLastMaster({ id, history }: GroupAnswer, ballot: Ballot): boolean {
   const { master, term, rules } = ballot.record;
   return rules !== 1 && id === master && compareTerms(history.term, term) === 0 && knowsLatestRecord(ballot);
 }
 
-/** The other copies are too few to have acknowledged a write. */
+/** Whether every possible write quorum has a supporter: the other servers are too few to have acknowledged a write. */
 function hasSupporterInEach({ copies, size }: WriteSets, supporters: readonly GroupAnswer[]): boolean {
   return copies.filter(({ id }) => !supporters.some((each) => each.id === id)).length < size;
 }
 
-/** Every copy has answered or is gone for good, and none has more than the candidate. */
+/** Whether every data server has responded or is permanently gone, and none has more than the candidate. */
 function hasAllThatIsLeft(
   own: GroupAnswer,
   { copies, size, membership }: WriteSets,
@@ -209,14 +220,20 @@ function hasAllThatIsLeft(
   return haveAllAnswered && isLongest(own, ballot.answers);
 }
 
-/** In a record that no answer shows, any copy may have counted. */
+/**
+ * The sets of servers that could have acknowledged a write. If a later record may exist that no response shows, any data server may have
+ * been in sync.
+ */
 function possibleWriteSets({ history }: GroupAnswer, ballot: Ballot): WriteSets[] {
   const { record } = ballot;
   const records = knowsLatestRecord(ballot) ? [record] : [record, { ...record, away: [] }];
   return records.flatMap((each) => writeSets(each, history));
 }
 
-/** An heir's file may be from an old backup, and lack records that its voter has saved. */
+/**
+ * Whether the responses surely include the latest committed record. An inherited group file may come from an old backup, and lack records
+ * that its voter had persisted.
+ */
 function knowsLatestRecord({ record, answers }: Ballot): boolean {
   return membershipsOf(record).every((membership) =>
     hasPromises(
@@ -230,7 +247,10 @@ function isLongest(own: GroupAnswer, answers: readonly GroupAnswer[]): boolean {
   return answers.every(({ history }) => compareHistories(history, own.history) <= 0);
 }
 
-/** A server that loads a snapshot will soon have more than it can tell now. */
+/**
+ * The members whose data are unknown. A server that is loading a snapshot is among them, because it will soon have more than it reports
+ * now.
+ */
 function silent(members: readonly GroupMember[], ballot: Ballot): GroupMember[] {
   const telling = ballot.allAnswers.filter(
     (each) => each.isLoading !== true && !hasLostOnlyCopy(each, ballot),
@@ -239,8 +259,9 @@ function silent(members: readonly GroupMember[], ballot: Ballot): GroupMember[] 
 }
 
 /**
- * Whether the only copy that counts beside a witness has come back with less than a power failure would have left. An operator may
- * still have the files. The witness knows that until it restarts. Another copy shows it only for a lost log or a restored folder.
+ * Whether the only in-sync server of a group with a witness has come back with less than a power failure would have left. An operator may
+ * still have the files. The witness can detect this until it restarts. Another server reveals it only for a lost AOF or a restored
+ * directory.
  */
 function hasLostOnlyCopy(server: GroupAnswer, { record, answers }: Ballot): boolean {
   const copy = onlyCopyOf(record);
@@ -255,8 +276,8 @@ function hasLostOnlyCopy(server: GroupAnswer, { record, answers }: Ballot): bool
 }
 
 /**
- * A member that has lost its disk never answers. An address can mislead, so the members that are given up must be too few
- * to have the only copies of an acknowledged write, and too few to elect a master.
+ * Whether these members may be given up as having lost their disks, in which case they never respond. An address can mislead, so they must
+ * be too few to be the only ones with an acknowledged write, and too few to elect a master.
  */
 function areGone(
   members: readonly GroupMember[],
@@ -277,23 +298,23 @@ function hasPromises(membership: Membership, answers: readonly GroupAnswer[]): b
   return votersOf(membership, answers).size >= answersNeeded(membership);
 }
 
-/** Whether these voters are enough only with some that cannot save a promise. */
+/** Whether these voters form a quorum only together with some that cannot persist a promise. */
 export function lacksWorkingDisks(record: GroupRecord, answers: readonly GroupAnswer[]): boolean {
   const working = answers.filter(({ cannotSave }) => cannotSave !== true);
   return membershipsOf(record).some((each) => hasPromises(each, answers) && !hasPromises(each, working));
 }
 
-/** A voter that was reached at two addresses counts once. */
+/** The distinct voters behind the responses. A voter that was reached at two addresses counts once. */
 function votersOf(membership: Membership, answers: readonly GroupAnswer[]): ReadonlySet<MemberId> {
   return new Set(answers.flatMap((answer) => voterOf(answer, membership) ?? []));
 }
 
-/** An heir has a voter's file under a new id, and votes for that voter. */
+/** The voter for which a server votes: itself, or the former id whose group file it has inherited. */
 function voterOf({ id, inheritedIds }: VoterIds, membership: Membership): MemberId | undefined {
   return [id, ...inheritedIds].find((each) => hasMember(membership, each));
 }
 
-/** How long the old master may still answer reads. A master that has answered the candidate has stopped. */
+/** How long the old master may still serve reads under its lease. A master that has responded to the candidate has already stopped. */
 function waitMs({ master }: GroupRecord, answers: readonly GroupAnswer[]): number {
   if (answers.some(({ id }) => id === master)) return 0;
   return answers.map(({ boundForMs }) => boundForMs).reduce((a, b) => Math.max(a, b), -Infinity);
@@ -310,7 +331,7 @@ function refuse(why: SuccessionRefusal): SuccessionDecision {
   return { kind: 'refuse', why };
 }
 
-/** Whether the candidate might win if another server answered. */
+/** Whether the candidate might win if another server responded. */
 export function lacksAnswers({ kind }: SuccessionRefusal): boolean {
   return kind === 'too-few-answers' || kind === 'missing-copies';
 }

@@ -18,7 +18,7 @@ export interface Term {
 }
 
 const MEMBER_ID = /^[0-9a-f]{40}$/;
-/** More elections than a member can miss. */
+/** The jump in the term number at a forced promotion: more elections than a member can miss. */
 const UNKNOWN_TERMS = 1_000_000;
 
 export const NO_MEMBER = '0'.repeat(40) as MemberId;
@@ -36,7 +36,7 @@ export function compareTerms(a: Term, b: Term): number {
   return a.owner < b.owner ? -1 : a.owner > b.owner ? 1 : 0;
 }
 
-/** The first term of this owner that is later than all of these. */
+/** The first term of `owner` that is later than all of `terms`. */
 export function termAfter(owner: MemberId, terms: readonly Term[]): Term {
   return { number: 1 + terms.map(({ number }) => number).reduce((a, b) => Math.max(a, b), 0), owner };
 }

@@ -1,4 +1,4 @@
-/** This server as a member of a durable group, in any role: its vote, the latest record, and the state of its copy. */
+/** This server as a member of a durable group, in any role: its vote, the latest membership record, and the state of its dataset. */
 import { isSameAddress } from './addresses.js';
 import { MOST_VISITORS, type GroupAnswer } from './answer.js';
 import {
@@ -24,26 +24,26 @@ import { SaveProgress } from './save-progress.js';
 import type { GroupRandom, LoadedDataset, ServerFacts, Start } from './steps.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
-/** So many former ids are kept besides those that the record names. A later record of the master may name them. */
+/** The number of former ids that are kept besides those that the record names. A later record of the master may name them. */
 const KEPT_FORMER_IDS = 8;
 
 export class VoterState {
   readonly saves = new SaveProgress();
   readonly claims = new LogClaims(this.saves);
   id: MemberId;
-  /** The latest first. */
+  /** The ids that this server has given up, the latest first. */
   formerIds: readonly MemberId[] = [];
-  /** This server ignores masters of earlier terms. */
+  /** The latest term that this server has voted for. It ignores masters of earlier terms. */
   promised: Term = NO_TERM;
-  /** The latest one that this server knows; null if it is in no group. The dataset may be older. */
+  /** The latest membership record that this server knows; null if it is in no group. The dataset may be older. */
   record: GroupRecord | null = null;
   /** The master's next record, which takes effect when it is on disk. */
   proposal: GroupRecord | null = null;
-  /** The `visitors` of {@link GroupAnswer}, the latest first. */
+  /** Addresses at which other members may be, the latest first. Sent as `visitors` in {@link VoterStatus}. */
   addressHints: readonly MemberAddress[] = [];
-  /** Where a later master has asked from while this server had none. No record here may have that address. */
+  /** The address from which a later master polled this server while it had no master. The local record may lack that address. */
   announcedMaster: MemberAddress | null = null;
-  /** The loaded data are a group's, and the file with the vote is gone. No election counts them, but an operator may choose them. */
+  /** Set if the loaded data belong to a group but the group file is gone. No election counts such data, but an operator may choose them. */
   orphan: { readonly group: MemberId; readonly history: HistoryPosition } | null = null;
 
   #inheritedIds: readonly MemberId[] = [];
@@ -60,8 +60,8 @@ export class VoterState {
   /** The dataset with which the process has started is gone. */
   #hasCopiedData = false;
   /**
-   * The place that this server reports while its stream is not the group's; null at other times. A master executes
-   * writes during its campaign, and these must not make its history look longer.
+   * The history position that this server reports while its stream is not the group's; null at other times. A master executes writes during
+   * its campaign, and these must not make its history look longer.
    */
   #frozenHistory: HistoryPosition | null = null;
 
@@ -74,7 +74,7 @@ export class VoterState {
     return !this.#isRecovering && !this.#isDiscarded;
   }
 
-  /** The record names this server, and it is whole. */
+  /** The membership record names this server, and the server is intact. */
   get isMember(): boolean {
     return this.record !== null && hasMember(this.record, this.id) && this.isWhole;
   }
@@ -117,7 +117,10 @@ export class VoterState {
     };
   }
 
-  /** The offset up to which this server may acknowledge. Without its promise on disk it could catch up with an earlier master. */
+  /**
+   * The offset up to which this server may acknowledge: 0 until its promise is on disk, because without the promise it could catch up with
+   * an earlier master.
+   */
   limitOffset(log: LogOffsets): number {
     return this.saves.hasSaved(this.#promiseRevision) ? this.claims.limitOffset(log) : 0;
   }
@@ -130,7 +133,7 @@ export class VoterState {
     );
   }
 
-  /** The part of this server's answer that does not depend on its role. */
+  /** The part of this server's status that does not depend on its role. */
   describe(facts: ServerFacts): Omit<GroupAnswer, 'isMaster'> {
     const { id, formerIds, promised, record } = this;
     return {
@@ -178,8 +181,8 @@ export class VoterState {
   }
 
   /**
-   * Takes the state of the file after a restart. A copy of a file may be old, or come from a server which still runs.
-   * So it does not give this server its id.
+   * Restores the state from the group file after a restart. A copied file does not give this server its id, because the copy may be old, or
+   * come from a server that still runs.
    */
   restore({ saved, dataset, isFileCopied }: Start, { log, acknowledgements }: ServerFacts): void {
     if (saved === null) {
@@ -192,7 +195,7 @@ export class VoterState {
       return;
     }
     if (acknowledgements === 0) {
-      // As after a switch-off. If the mode comes on, the group need not wait for these ids.
+      // Durable mode is off, so retire the saved ids. If the mode is switched on again, the group need not wait for them.
       if (!isFileCopied) this.formerIds = [saved.id, ...saved.formerIds];
       return;
     }
@@ -216,7 +219,7 @@ export class VoterState {
     if (isFileCopied) this.#promiseRevision = this.saves.noteChange();
   }
 
-  /** Keeps the claim in the file as strong as the copy allows. */
+  /** Keeps the durability claim in the group file as strong as the dataset and the AOF allow. */
   followLog(facts: ServerFacts): void {
     // The old files stay until those of the new dataset are complete. The replica acknowledges nothing meanwhile.
     const isReplacing = this.#isDiscarded || (facts.log.isBeingBuilt && facts.master !== null);
@@ -230,7 +233,7 @@ export class VoterState {
     );
   }
 
-  /** A replica or a candidate has come from there. That may be another address than the recorded one. */
+  /** Remembers the address from which a replica or a candidate has connected. It may differ from the recorded one. */
   noteAddressHint(address: MemberAddress): void {
     const others = this.addressHints.filter((each) => !isSameAddress(each, address));
     this.addressHints = [address, ...others].slice(0, MOST_VISITORS);
@@ -249,7 +252,10 @@ export class VoterState {
     return (this.#promiseRevision = this.saves.noteChange());
   }
 
-  /** Takes a record unless a later one is known. A restarted replica gets old records again. Returns the revision that has it. */
+  /**
+   * Adopts a membership record unless a later one is known, because a restarted replica receives old records again. Returns the revision
+   * that has it.
+   */
   adopt(record: GroupRecord, offset: number): number {
     const known = this.record?.group === record.group ? this.record : null;
     if (known !== null && compareRecords(record, known) <= 0) return this.#recordRevision;
@@ -260,7 +266,7 @@ export class VoterState {
     return (this.#recordRevision = this.saves.noteChange());
   }
 
-  /** Takes the present record with better addresses. */
+  /** Replaces the current record by the same record with better addresses. */
   amend(record: GroupRecord): void {
     if (record === this.record) return;
     invariant(
@@ -271,7 +277,7 @@ export class VoterState {
     this.saves.noteChange();
   }
 
-  /** A server that is back in the group that it has left votes for its former id, once it knows all that this id knew. */
+  /** A server that has rejoined the group that it left votes for its former id again, once it knows all that this id knew. */
   resumeVote(record: GroupRecord): void {
     const left = this.#left;
     if (left?.record?.group !== record.group) return;
@@ -318,7 +324,7 @@ export class VoterState {
     this.#isRestored = false;
   }
 
-  /** The copy is as after a restart from its log. */
+  /** The dataset was reloaded from the AOF, so the server is in the same state as after a restart. */
   noteReloaded(dataset: LoadedDataset | null, isIntact: boolean): void {
     this.#isDiscarded = false;
     this.#isRestored = true;
@@ -326,14 +332,17 @@ export class VoterState {
     this.#frozenHistory = loadedHistory(dataset, lastMarkOf(dataset, this.persistent), this.isWhole);
   }
 
-  /** The dataset is a part of the master's history. A snapshot may be older than the dataset that it has replaced. */
+  /**
+   * The dataset is now a prefix of the master's history. After a snapshot the server is recovering, because the snapshot may be older than
+   * the dataset that it replaced.
+   */
   noteSynchronised(): void {
     this.#isRecovering ||= this.#isDiscarded && this.record !== null;
     this.#isDiscarded = false;
     this.thaw();
   }
 
-  /** The dataset is a part of another replica's history. This server has still had no master since its start. */
+  /** The dataset is now a prefix of another replica's history. This server has still had no master since its start. */
   noteCaughtUp(wasRestored: boolean): void {
     this.noteSynchronised();
     this.#isRestored = wasRestored;
@@ -344,14 +353,14 @@ export class VoterState {
     this.#isRecovering = false;
   }
 
-  /** This server has become a master, and does not lead yet. */
+  /** Freezes the reported history position, because this server has become a master and does not lead yet. */
   freeze(facts: ServerFacts): void {
     this.#frozenHistory = this.history(facts);
     this.#isRecovering ||= this.#isDiscarded;
     this.#isDiscarded = false;
   }
 
-  /** This server's stream is the group's again. */
+  /** Unfreezes the reported history position, because this server's stream is the group's again. */
   thaw(): void {
     this.orphan = null;
     this.addressHints = [];
@@ -369,7 +378,10 @@ export class VoterState {
   }
 }
 
-/** A whole copy has acknowledged nothing after its mark. A recovering one may have, and so must outrank those that end there. */
+/**
+ * The position to report for a loaded dataset. An intact server has acknowledged nothing after its last position mark. A recovering one may
+ * have, and so must outrank servers that end at the mark.
+ */
 function loadedHistory(
   dataset: LoadedDataset | null,
   mark: HistoryPosition,
@@ -385,7 +397,7 @@ function lastMarkOf(dataset: LoadedDataset | null, { record, older }: Persistent
   return { term: parseStoredTerm(dataset.term, record?.group), offset: dataset.offset };
 }
 
-/** Among other members a master logs writes without a place only while it campaigns, and acknowledges none of them. */
+/** In a group with other members, a master logs writes without a position mark only while it campaigns, and acknowledges none of them. */
 function acknowledgedPart(dataset: LoadedDataset | null, record: GroupRecord | null): LoadedDataset | null {
   const hasOthers = record !== null && membershipsOf(record).every(({ members }) => members.length > 1);
   return dataset?.ending === 'unplaced' && hasOthers ? { ...dataset, ending: 'mark' } : dataset;

@@ -1,6 +1,6 @@
 /**
- * This server as a voter in a durable group. It stops acknowledging earlier masters, saves that promise, and only then
- * tells the candidate how much of the stream it has.
+ * This server as a voter in a durable group. It stops acknowledging earlier masters, persists that promise, and only then reports its
+ * history position to the candidate.
  */
 import { PROTOCOL_VERSION } from '../protocol-version.js';
 import type { GroupAnswer } from './answer.js';
@@ -11,17 +11,17 @@ import { impliedVoteVersion } from './version-6.js';
 import type { VoterState } from './voter-state.js';
 
 export interface VoteRequest {
-  /** `NO_TERM` in a pre-vote. */
+  /** The candidate's term; `NO_TERM` in a pre-vote. */
   readonly term: Term;
-  /** The record of a master that asks. */
+  /** The membership record, if the sender is a leading master. */
   readonly leading: GroupRecord | null;
-  /** From a master whose copy is the only one: the offset in its term up to which no power failure can take its log away. */
+  /** From a master that is the only in-sync server: the offset in its term up to which its AOF survives a power failure. */
   readonly syncedOffset?: number;
-  /** The port of any other server that asks. */
+  /** The listening port of a sender that is not a leading master. */
   readonly port: number | null;
 }
 
-/** The words after REPLCONF PREPARE: `term PROTOCOL version [LEADING record [SYNCED offset] | PORT port]`. */
+/** The arguments of REPLCONF PREPARE: `term PROTOCOL version [LEADING record [SYNCED offset] | PORT port]`. */
 export function formatVoteRequest({ term, leading, syncedOffset, port }: VoteRequest): string[] {
   const synced = syncedOffset === undefined ? [] : ['SYNCED', String(syncedOffset)];
   const sender = leading === null ? ['PORT', String(port)] : ['LEADING', formatRecord(leading), ...synced];
@@ -41,16 +41,16 @@ export function parseVoteRequest([text, label, version, option, value = '', deta
 }
 
 export class Voter {
-  /** The requests whose answers wait for a revision of the persistent state. */
+  /** The vote requests whose responses wait until a revision of the persistent state is on disk. */
   #waiting: { readonly request: number; readonly revision: number }[] = [];
 
   constructor(private readonly member: VoterState) {}
 
-  /** Returns true for a new promise. */
+  /** Handles a vote or pre-vote request. Returns true if this server makes a new promise. */
   takeRequest({ actions }: Step, request: number, term: Term): boolean {
     const order = compareTerms(term, this.member.promised);
     if (order > 0) actions.push({ do: 'fence' });
-    // A pre-vote and an outbid candidate get no promise, so their answers do not wait.
+    // A pre-vote and a superseded candidate get no promise, so their responses do not wait for the disk.
     const isPromise = order >= 0 && compareTerms(term, NO_TERM) > 0;
     this.#waiting.push({ request, revision: isPromise ? this.member.promise(term) : 0 });
     return order > 0;

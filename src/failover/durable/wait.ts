@@ -1,4 +1,4 @@
-/** The one reason why a server of a durable group takes no writes and follows no master. Members and tools only repeat it. */
+/** The single reason why a server of a durable group accepts no writes and follows no master. Members and tools only pass it on. */
 import { bestAddress, isSameAddress } from './addresses.js';
 import { answersFor, type GroupAnswer } from './answer.js';
 import {
@@ -14,9 +14,9 @@ import { latestRecord, type SuccessionRefusal } from './succession.js';
 import type { MemberId } from './term.js';
 
 export const WAIT_REASONS = [
-  // No obstacle is known, and an election or a connection to the master is under way.
+  // No blocker is known, and an election or a connection to the master is under way.
   'election',
-  // Too few voters answer.
+  // Too few voters respond.
   'votes',
   // An acknowledged write may be only at the awaited voters.
   'copies',
@@ -24,7 +24,7 @@ export const WAIT_REASONS = [
   'masters',
   // This master has too few replicas to acknowledge a write.
   'replicas',
-  // These are about the server itself: its disk is slow or fails, its `replica-priority` is 0, or it is in no group.
+  // The remaining reasons concern the server itself: its disk is slow or failing, its `replica-priority` is 0, or it is in no group.
   'disk',
   'priority',
   'no-vote',
@@ -33,9 +33,11 @@ export const WAIT_REASONS = [
 export type WaitReason = (typeof WAIT_REASONS)[number];
 
 /**
- * - `replaced`: a server without that vote answers at the voter's address.
+ * The state of a voter that the group waits for.
+ *
+ * - `replaced`: a server without that vote responds at the voter's address.
  * - `outdated`: the voter has come back with older files than it had.
- * - `returning`: the voter answers, and connects or copies.
+ * - `returning`: the voter responds, and is connecting or synchronising.
  */
 export const VOTER_STATES = ['silent', 'replaced', 'outdated', 'returning'] as const;
 
@@ -57,7 +59,7 @@ export interface Wait<Voter = AwaitedVoter> {
 /** The facts of a server that neither leads nor follows. */
 export interface Masterless {
   readonly record: GroupRecord | null;
-  /** The result of {@link waitAfter} for its last election. */
+  /** The result of {@link waitAfterElection} for the server's last election. */
   readonly lacking: Wait | null;
   readonly lacksMasters: boolean;
   readonly hasBadDisk: boolean;
@@ -82,7 +84,7 @@ export function waitWithoutMaster({
   return { reason: 'masters', voters: master.map((each) => awaited(record, each, [])), needsVoters: true };
 }
 
-/** The voters that a lost election has lacked; null if it was lost for another reason. */
+/** The voters that were missing in a lost election; null if it was lost for another reason. */
 export function waitAfter(
   why: SuccessionRefusal,
   own: GroupAnswer,
@@ -108,8 +110,8 @@ export function waitAfter(
 }
 
 /**
- * The wait of a master that cannot acknowledge.
- * @param polled the answers of its replicas, and of the servers that it has asked
+ * What a master that cannot acknowledge writes is waiting for.
+ * @param polled the statuses of its replicas, and of the servers that it has polled
  * @param couldCommit whether it could commit a record with the present voters and the returning ones
  */
 export function waitOfMaster(
@@ -144,7 +146,7 @@ export function formatVoters(voters: readonly AwaitedVoter[]): string {
     .join(',');
 }
 
-/** Null for a server that does not wait. */
+/** Parses the `durable_wait*` fields of INFO; null for a server that is not waiting. */
 export function readWait(info: ReadonlyMap<string, string>): Wait | null {
   const reason = WAIT_REASONS.find((each) => each === info.get('durable_wait'));
   if (reason === undefined) return null;

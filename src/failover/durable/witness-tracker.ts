@@ -1,8 +1,8 @@
 /**
- * A master's knowledge of its witnesses, which answer its polls.
+ * A master's knowledge of its witnesses, from their responses to its polls.
  *
- * A witness votes as long as the record names it, also when it is no longer configured. Otherwise a master that it has elected
- * could commit no record, not even the one that replaces it.
+ * A witness votes as long as the record names it, even when it is no longer configured. Otherwise a master that it has elected could commit
+ * no record, not even the one that replaces the witness.
  */
 import { hasAddress, isSameAddress } from './addresses.js';
 import type { GroupAnswer } from './answer.js';
@@ -20,14 +20,14 @@ export class WitnessTracker {
   /** The addresses of the configured witness and of the recorded ones. */
   addresses: readonly MemberAddress[] = [];
   #configured: MemberAddress | null = null;
-  /** The last answer from each of these addresses, unless it has missed a poll since. */
+  /** The last response from each witness address, unless that witness has missed a poll since. */
   #answers: readonly AddressedAnswer[] = [];
 
   get responsiveAddresses(): MemberAddress[] {
     return this.#answers.map(({ address }) => address);
   }
 
-  /** Takes an answer before the end of its poll, because writes may wait for it. */
+  /** Processes the witnesses' responses without waiting for the end of the poll, because writes may be waiting for them. */
   observe(record: GroupRecord, configured: MemberAddress | null, poll: Poll | null): void {
     const listed = configured === null ? [] : [configured];
     this.#configured = configured;
@@ -48,7 +48,7 @@ export class WitnessTracker {
     return found === undefined ? null : { id: found.answer.id, ...found.address };
   }
 
-  /** The answers of the witnesses that follow this master. */
+  /** The statuses of the witnesses that follow this master. */
   answers(record: GroupRecord): GroupAnswer[] {
     return this.#following(record).map(({ answer }) => answer);
   }
@@ -58,7 +58,7 @@ export class WitnessTracker {
     return this.#following(record).map(({ answer }) => answer.id);
   }
 
-  /** Those of them that have saved this record. */
+  /** The witnesses that follow this master and have persisted this record. */
   informed(record: GroupRecord): MemberId[] {
     return this.#following(record).flatMap(({ answer }) =>
       answer.record !== null && compareRecords(answer.record, record) === 0 ? [answer.id] : [],

@@ -1,6 +1,6 @@
 /**
- * A voter without data. It keeps a promise and the latest record, and so tells a candidate which copies count. Its answer may be sent
- * only when its state is on disk.
+ * A voter without data. It keeps a promise and the latest membership record, and so tells a candidate which servers are in sync. Its
+ * response may be sent only when its state is on disk.
  */
 import type { GroupAnswer } from './answer.js';
 import { compareRecords, type GroupRecord } from './group-record.js';
@@ -23,9 +23,9 @@ export function newWitness(id: MemberId): PersistentState {
 }
 
 /**
- * The state after a request; the same object if nothing has changed.
- * @param leading the record of a master that asks
- * @param newId the id for a group that an operator has begun in place of the known one
+ * The witness's state after a request; the same object if nothing has changed.
+ * @param leading the membership record, if the sender is a leading master
+ * @param newId the id for a group that an operator has started in place of the known one
  */
 export function witnessAfter(
   state: PersistentState,
@@ -45,7 +45,7 @@ export function witnessAfter(
     : state;
 }
 
-/** A witness has no link to the master, so it agrees with each replica that has lost it. */
+/** The status that a witness reports. It has no link to the master, so it agrees with each replica that has lost the master. */
 export function witnessAnswer({ id, promised, record }: PersistentState): GroupAnswer {
   return {
     id,

@@ -1,6 +1,7 @@
 /**
- * A server's gate is closed while it may lack a change that its group has acknowledged: after its start, after its promotion, and as a
- * replica that was cut off. Commands that depend on users and settings wait until its member has asked the others.
+ * A server's *access gate* is closed while the server may lack a change of users or settings that its group has acknowledged: after its
+ * start, after its promotion, and as a replica that was cut off. Commands that depend on users and settings wait until its member has
+ * queried the other members.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Request } from '../../base/resp/request.js';
@@ -16,11 +17,11 @@ import { CLIENT_WAIT_MS } from './times.js';
 const REFUSAL = 'LOADING This member has not got the users and settings of its group yet';
 
 export class AccessGate {
-  /** The number of the present closing; 0 while the gate is open. */
+  /** The id of the gate's current closure; 0 while the gate is open. */
   closing = 0;
   private count = 0;
   private isPromoted = false;
-  /** After this timer commands get an error at once. */
+  /** While this timer runs, commands wait for the gate. Afterwards they get an error immediately. */
   private holding: Timer | null = null;
   private readonly waiting = new Set<Client>();
 
@@ -50,10 +51,11 @@ export class AccessGate {
     this.release();
   }
 
-  /** As `Administration.intercept`, for a client that is no part of a member. */
+  /** As `Administration.intercept`, for a client that is not a member's component. */
   intercept(client: Client, command: Command, request: Request): string | boolean {
     if (client.transaction !== null && command.isQueued) return false;
-    // `vedette status` must be able to ask the servers of a group that does not work.
+    // The user default may still run commands that reveal no data, because `vedette status` must be able to query the servers of a broken
+    // group.
     const isNeeded =
       (loginIn(command, request) ?? client.user.name) !== 'default' ||
       (this.server.role === 'master' && tellsOfData(client, command, request));
@@ -65,7 +67,10 @@ export class AccessGate {
     return true;
   }
 
-  /** These clients get data without sending a command, so no error reaches them. The group may have revoked their users. */
+  /**
+   * Disconnects the clients that receive data without sending commands, because no error would reach them, and the group may have revoked
+   * their users.
+   */
   private dismissListeners(): void {
     const { clients } = this.server;
     for (const client of [...clients.all()]) {

@@ -1,6 +1,6 @@
 /**
- * Two sections of INFO for backups, shown only by name. With ACL LIST they give the users and settings of the group, so a backup needs
- * only rights that the user default always has. They have no secret, and no name of a user.
+ * Two INFO sections for backups, shown only when requested by name. Together with ACL LIST they give the group's users and settings, so a
+ * backup needs only permissions that the user default always has. They contain no secret and no user name.
  */
 import type { Directive } from '../../base/config/directive.js';
 import { DIRECTIVES } from '../../base/config/directives/index.js';
@@ -40,7 +40,7 @@ function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
   ];
   const fingerprint = (subject: Subject): string => fingerprintOf(platform.hash, partsOf(subject).name);
   return {
-    // The horizon has moved if a deletion was forgotten.
+    // A nonzero horizon means that the tombstone of a deletion was purged.
     hasChanges: horizon > 0 || changes.length > 0,
     hasFile: lines.length > 0,
     fileUsers: users.filter((subject) => !isChanged(subject)).map(fingerprint),
@@ -49,7 +49,8 @@ function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
       const { kind, name } = partsOf(subject);
       if (kind !== 'setting' || !isPortable(name)) return [];
       const [value] = values.read(subject);
-      // The fence of a group that moves out must not stop the writes of its successor.
+      // The fence of a group that is being migrated away is left out, because it must not stop the writes of a group restored from the
+      // backup.
       if (name === FENCE[0] && value === FENCE[1]) return [];
       return {
         name,

@@ -1,9 +1,9 @@
 /**
- * Makes the commands that change users and settings writes of the group.
+ * Turns the commands that change users and settings into writes of the whole group.
  *
- * Such a command waits until the member has the group's latest changes and its turn. Then all waiting commands run as one batch, and
- * their replies wait until the group has the results. So the server checks the arguments as it always does, and the other members get
- * only values, with hashed passwords.
+ * Such a command waits until the member has the group's latest changes and the turn to make its own. Then all waiting commands run as one
+ * batch, and their replies wait until the group has stored the results. So the server validates the arguments as usual, and the other
+ * members get only the resulting values, with hashed passwords.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Request } from '../../base/resp/request.js';
@@ -69,7 +69,7 @@ export class Batches {
   /** Adds the results of the running command to the open batch. */
   add(client: Client, assignments: readonly Assignment[], writeReply: () => void): void {
     const { server, batch } = this;
-    // A transaction whose script was suspended outlasts its batch. Its results begin another one.
+    // A transaction whose script was suspended outlasts its batch, so its results start a new one.
     const own = batch ?? this.open(new Set());
     if (!own.isOpen) this.number++;
     for (const [subject, words] of assignments) own.assignments.set(subject, words);
@@ -80,7 +80,8 @@ export class Batches {
       );
       late.wait();
     } else {
-      // A transaction cannot wait, but its reply can. No error can take the place of that reply.
+      // A transaction cannot block, so its reply is held back instead. On failure the client is disconnected, because no error can replace
+      // that reply.
       const release = client.holdReplies();
       writeReply();
       own.finishes.push((problem) => {
@@ -121,7 +122,7 @@ export class Batches {
     this.batch = batch;
     this.number++;
     this.restartTimeout();
-    // The server has scheduled the end of this turn already, and the invited commands run there.
+    // Closes the batch after its commands have run. They run at the end of this event loop turn, which the server has scheduled earlier.
     this.server.platform.timers.endOfTurn(() => {
       batch.isOpen = false;
       invited.clear();
@@ -135,7 +136,7 @@ export class Batches {
     for (const finish of this.batch?.finishes.splice(0) ?? []) finish(problem);
   }
 
-  /** No client waits for ever. The results of a batch stay until the member has taken them. */
+  /** Restarts the timeout after which waiting clients get an error. The results of a batch are kept until the member has fetched them. */
   private restartTimeout(): void {
     this.timeout?.cancel();
     this.timeout = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {

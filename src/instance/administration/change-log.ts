@@ -1,8 +1,8 @@
 /**
- * One copy of the group's changes: the latest change of each subject, in the order of their arrival. Pure.
+ * One copy of the group's changes: the latest change of each user and directive, in the order of arrival. Pure.
  *
- * Copies that have merged the same changes are equal, in whatever order. Merging some changes, and listing those after a sequence number,
- * takes a time that does not depend on the size of the copy.
+ * Copies that have merged the same changes are equal, whatever the order. The cost of merging changes, and of listing those after a
+ * sequence number, does not depend on the size of the copy.
  */
 import { BytesMap, BytesSet } from '../../base/resp/bytes-map.js';
 import type { Change, Changes, Subject } from './changes.js';
@@ -13,14 +13,14 @@ interface Entry {
   isCurrent: boolean;
 }
 
-/** An effect of a merge. A change without a successor has been forgotten. */
+/** One effect of a merge. Without `after` the change was purged. */
 export interface Replacement {
   readonly subject: Subject;
   readonly before?: Change;
   readonly after?: Change;
 }
 
-/** All changes with their order. Files of 0.3.0 lack the order. */
+/** All changes with their sequence numbers. */
 export interface ChangeSnapshot extends Changes {
   readonly sequences?: readonly number[];
   readonly leastSequence?: number;
@@ -28,7 +28,7 @@ export interface ChangeSnapshot extends Changes {
 
 export class ChangeLog {
   horizon: number;
-  /** A reader that is before this sequence number may have missed a tombstone that is forgotten. */
+  /** The minimum sequence number for an incremental read. A reader before it may have missed a tombstone that was purged. */
   private leastSequence: number;
   private entries: Entry[] = [];
   private readonly current = new BytesMap<Entry>();
@@ -65,7 +65,7 @@ export class ChangeLog {
     return [...this.tombstones].flatMap(({ change }) => (change.version <= version ? [change] : []));
   }
 
-  /** @param sequence for the changes that are new here; not less than in the call before */
+  /** @param sequence the sequence number for the changes that are new in this copy; not lower than in the previous call */
   merge(other: Changes, sequence: number): Replacement[] {
     const replacements = other.horizon > this.horizon ? this.raiseHorizon(other, sequence) : [];
     for (const after of other.list) {
@@ -79,7 +79,7 @@ export class ChangeLog {
     return replacements;
   }
 
-  /** Forgets the changes that the other copy has forgotten. */
+  /** Purges the changes that the other copy has purged. */
   private raiseHorizon({ horizon, list, isPartial = false }: Changes, sequence: number): Replacement[] {
     const kept = new BytesSet(list.map(({ subject }) => subject));
     const forgotten: Replacement[] = [];
@@ -91,11 +91,11 @@ export class ChangeLog {
         this.leastSequence = Math.max(this.leastSequence, entry.sequence);
         forgotten.push({ subject: change.subject, before: change });
       } else if (isTombstone(change)) {
-        // A reader gets it again with the new horizon, and so keeps it too.
+        // A kept tombstone gets a new sequence number, so that readers receive it together with the new horizon, and keep it too.
         this.put(change, sequence);
       }
     }
-    // This copy may never have had the forgotten tombstones.
+    // Readers must fetch all changes again, because this copy may never have had the purged tombstones.
     if (!isPartial) this.leastSequence = sequence;
     this.horizon = horizon;
     return forgotten;
@@ -126,7 +126,7 @@ export class ChangeLog {
   }
 }
 
-/** Such a change only cancels earlier ones, so it can be forgotten when all members have it. */
+/** A tombstone only cancels earlier changes, so it can be purged when all members have it. */
 function isTombstone({ words, overrides }: Change): boolean {
   return words === null || (words.length === 0 && overrides.length === 0);
 }

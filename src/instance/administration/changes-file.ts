@@ -1,8 +1,8 @@
 /**
  * The format of `member/changes.json`, which the member writes and its server also reads. Pure.
  *
- * Each line is a JSON object. The first one has the whole ledger, and each further one the news since the line before. A line is synced
- * before the next one is written, so a crash can damage only the last one.
+ * Each line is a JSON object. The first one has the complete ledger, and each further one the changes since the previous line. A line is
+ * synced before the next one is written, so a crash can corrupt only the last one.
  */
 import * as v from 'valibot';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
@@ -15,7 +15,10 @@ export const CHANGES_FILE = 'changes.json';
 export interface ChangesLine {
   /** With the last positions of the member's runs. */
   readonly changes: ChangeSnapshot & { readonly runs?: readonly Position[] };
-  /** This copy has once had all acknowledged changes. One on a new disk must not stand in for the lost one before that. */
+  /**
+   * Whether this ledger has had all acknowledged changes at some point. Until then a ledger on a new disk must not be trusted in place of
+   * the lost one.
+   */
   readonly isInformed: boolean;
 }
 
@@ -32,25 +35,25 @@ export const changesLineFields = {
 export interface ChangesFile<Line> {
   readonly lines: readonly Line[];
   readonly changes: ChangeLog;
-  /** The latest one is the last. */
+  /** The last position of each process run, the latest run last. */
   readonly runs: readonly Position[];
   readonly isInformed: boolean;
-  /** The file ends with a whole line, so that another one can follow. */
+  /** The file ends with a complete line, so that another one can be appended. */
   readonly isIntact: boolean;
 }
 
-/** Null for a damaged file. */
+/** Returns null for a corrupt file. */
 export function parseChangesFile<Line extends ChangesLine>(
   bytes: Buffer,
   shape: Shape<Line>,
 ): ChangesFile<Line> | null {
   const content = textOfReplacedFile(bytes);
   const text = content.toString();
-  // An operator may have formatted a file of one line.
+  // An operator may have pretty-printed a file of one line.
   const texts = /^\{\s/.test(text) ? [text] : text.trimEnd().split('\n');
   const parsed = texts.map((line) => parseJson(line, shape));
   const lines = parsed.filter((line) => line !== null);
-  // A crash leaves the beginning of a line, or zeros in it. Other damage may have hit an acknowledged change.
+  // A crash leaves a partial last line, or zeros in it. Any other corruption may have hit an acknowledged change, so the file is rejected.
   const isTorn = parsed.at(-1) === null && (!text.endsWith('\n') || texts[texts.length - 1].includes('\0'));
   if (lines.length === 0 || lines.length + Number(isTorn) < texts.length) return null;
   const changes = new ChangeLog(lines[0].changes);

@@ -5,21 +5,24 @@
 import * as v from 'valibot';
 import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
 
-/** `user NAME` or `setting NAME`, as bytes. `file NAME` describes the file of `--config` of a member. */
+/** What a change applies to: `user NAME` or `setting NAME`, as bytes. `file NAME` stands for the `--config` file of a member. */
 export type Subject = string;
 
-/** The rules of a user with hashed passwords, or the value of a directive as one word. A user without words does not exist. */
+/**
+ * The ACL rules of a user, with hashed passwords, or the value of a directive as a single element. An empty list means that the user does
+ * not exist.
+ */
 export type Words = readonly string[];
 
 export type Assignment = readonly [Subject, Words];
 
 export interface Change {
   readonly subject: Subject;
-  /** Null: the change was taken back, and each member follows its own file. */
+  /** The new value. Null if the change was reverted, so that each member follows its own `--config`. */
   readonly words: Words | null;
-  /** Greater than that of the change before, and otherwise the time in Unix milliseconds. */
+  /** The time of the change in Unix milliseconds, raised if necessary to exceed the version of the previous change. */
   readonly version: number;
-  /** The name of the member that has made it. */
+  /** The name of the member that made the change. */
   readonly author: string;
   /** The fingerprints of the lines that were in the members' files when a command made this change. */
   readonly overrides: readonly string[];
@@ -28,14 +31,17 @@ export interface Change {
 export type NewChange = Pick<Change, 'subject' | 'words' | 'overrides'>;
 
 export interface Changes {
-  /** All members have had the changes up to this version. So one that is missing here has been forgotten on purpose. */
+  /** All members have had the changes up to this version. So a change up to it that is missing from the list was purged on purpose. */
   readonly horizon: number;
   readonly list: readonly Change[];
-  /** The list lacks changes that the reader has already. With a new horizon it has all tombstones that stay below it. */
+  /** The list omits changes that the reader already has. With a new horizon it includes all tombstones that are kept below that horizon. */
   readonly isPartial?: boolean;
 }
 
-/** A moment in the history of one member's copy. A run may reuse the sequence numbers that a crash has lost. */
+/**
+ * A position in the history of one member's ledger. It includes the process run, because a new run may reuse sequence numbers that a crash
+ * has lost.
+ */
 export interface Position {
   readonly run: string;
   readonly sequence: number;

@@ -1,10 +1,10 @@
-/** The user default of a group. Its passwords are the member's, and its rights are the group's. */
+/** Protects the ACL user `default` of a group. Its passwords come from the member, and its permissions are shared by the group. */
 import { requestOf } from '../../base/resp/command-writer.js';
 import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { User } from '../../engine/server/acl/user.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** Samples of the commands of `vedette status` and of backups, which log in as this user. */
+/** Samples of the commands that `vedette status` and backups send as the user default. */
 const NEEDED_AT_SERVER = [
   ...['ping', 'info', 'role', 'psync ? -1', 'replconf', 'config get *', 'config ckfailover', 'client list'],
   ...['multi', 'discard', 'set vedette:trial:0 0', 'acl list', 'acl dryrun default ping'],
@@ -26,7 +26,10 @@ export function isPasswordRule(rule: string): boolean {
   return rule === 'nopass' || rule.startsWith('#');
 }
 
-/** The right way, if these rules of ACL SETUSER would harm the group. The command itself refuses invalid rules. */
+/**
+ * Advice on what to do instead, if these rules of ACL SETUSER would harm the group; otherwise null. The command itself refuses invalid
+ * rules.
+ */
 export function wayForDefaultUser(server: Server, rules: readonly string[]): string | null {
   const { acl } = server;
   const changed = acl.changedCopy(DEFAULT_USER, rules);

@@ -1,4 +1,7 @@
-/** Gives a server the users and directives of its group: the group's changes, and otherwise the values of its own files. */
+/**
+ * Applies the group's users and directives to a server: the group's changes where they exist, and otherwise the values of the server's own
+ * files.
+ */
 import { DIRECTIVES } from '../../base/config/directives/index.js';
 import type { OtherLines } from '../../base/config/config-file.js';
 import { directiveNameOf } from '../../base/config/server-config.js';
@@ -25,9 +28,9 @@ import { OWN_USER_PREFIX } from './protocol.js';
 const PERMISSIONS = { protectedAllowed: false, loading: false };
 
 export class GroupValues {
-  /** The part of the values at the start that comes from the file of `--config`. */
+  /** The startup values that come from the `--config` file. */
   readonly files: readonly Assignment[];
-  /** Those of its directives whose values CONFIG SET would refuse. */
+  /** The directives in `--config` whose values CONFIG SET would refuse as harmful to the group. */
   readonly harmful: readonly Subject[];
   readonly atStart: ReadonlyMap<Subject, Words>;
   readonly changes = new ChangeLog(NO_CHANGES);
@@ -52,7 +55,8 @@ export class GroupValues {
       ...(renamings.length === 0 ? [] : [[subjectOf('setting', 'rename-command'), renamings] as const]),
     ];
     const { config, acl } = server;
-    // Each change of the role rewrites the file. The other users are in the ledger or in `--config`, and may be many.
+    // CONFIG REWRITE writes only the users of the server's own file, because it runs at each role change. The other users are in the ledger
+    // or in `--config`, and may be many.
     acl.rewrittenNames = lines.users.flatMap(({ includedFrom, words }) =>
       includedFrom === null ? [words[1]] : [],
     );
@@ -82,14 +86,16 @@ export class GroupValues {
       if (after !== undefined || before?.words !== null) this.apply(subject, after?.words ?? null);
   }
 
-  /** The reason why this server would not take a value; null if it would. */
+  /** Why this server would reject a value; null if it would accept it. */
   problemOf([subject, words]: Assignment): string | null {
     const { kind, name } = partsOf(subject);
     if (kind === 'user') return this.server.acl.problemOfRules(name, words);
     return this.server.config.problemOfValue(name, words[0] ?? '');
   }
 
-  /** Redis lets the clients of a user that is switched off go on. In a group the next failover would end them anyway. */
+  /**
+   * Disconnects the clients of a disabled user. Redis lets them continue, but in a group the next failover would disconnect them anyway.
+   */
   endClientsIfOff(name: string, requester: Client | null): void {
     const user = this.server.acl.find(name);
     if (user?.enabled === false)
@@ -105,7 +111,8 @@ export class GroupValues {
       else this.setUser(name, words);
     } else if (kind === 'setting' && isOfGroup(name) && words.length === 1) {
       this.setDirective(name, words[0]);
-      // A size switches this directive off, also at a server that has just that size.
+      // Setting `repl-backlog-size` turns `repl-backlog-follows-maxmemory` off. That is applied explicitly, because a server that already
+      // has this size would see no change.
       if (name === 'repl-backlog-size')
         this.apply(subjectOf('setting', 'repl-backlog-follows-maxmemory'), changed && ['no']);
     }
@@ -124,7 +131,7 @@ export class GroupValues {
   private setUser(name: string, rules: Words): void {
     const { acl, log } = this.server;
     const problem = rules.length === 0 ? null : acl.restoreUser(name, rules);
-    // The former rules may allow what the group has revoked.
+    // A user whose new rules cannot be applied is deleted, because its old rules may allow what the group has revoked.
     if (problem !== null) log.warning(`The group's user '${name}' cannot log in at this server: ${problem}`);
     if (problem !== null || rules.length === 0) acl.deleteUsers([name], null);
     else this.endClientsIfOff(name, null);

@@ -1,4 +1,4 @@
-/** Refuses the commands of clients that would break a group of `vedette serve`. Each error names the right way. */
+/** Refuses client commands that would break a group of `vedette serve`. Each error says what to do instead. */
 import { directiveNameOf } from '../../base/config/server-config.js';
 import { scopeOf, wayToChange } from '../../base/config/scopes.js';
 import { toLowerAscii, toUpperAscii } from '../../base/resp/ascii.js';
@@ -14,7 +14,7 @@ const CHANGE_THE_LIST = 'The members keep the group as their list says. Change -
 const MOVE_SLOTS = 'To move slots, use `vedette group rebalance`.';
 const NO_MEMBER = 'Only members take part in elections. To add one, change --members.';
 
-/** The way for each command that is refused with any arguments. */
+/** The commands that are always refused, each with advice on what to do instead. */
 const WAYS: Readonly<Record<string, string>> = {
   [MEMBER_COMMAND]: 'Only the member of this server sends it.',
   'cluster|meet': CHANGE_THE_LIST,
@@ -39,15 +39,15 @@ export function refusalWith(command: Pick<Command, 'fullName'>, way: string): st
   return `ERR ${toUpperAscii(command.fullName.replace('|', ' '))} is refused under \`vedette serve\`. ${way}`;
 }
 
-/** With the members' login for replicas or for the bus, a user could still reach the data after it was deleted. */
+/** Hides the members' replication and cluster bus credentials, because with them a user could still reach the data after being deleted. */
 export function isHiddenFrom(client: Client, directive: string): boolean {
   const name = directiveNameOf(directive);
   return (name === 'masterauth' || name === 'cluster-bus-secrets') && !client.isTrusted;
 }
 
 /**
- * How many of a command's changes are those of users or directives of the group.
- * @param words gives the words after the subcommand
+ * How many of a command's changes concern group-wide users or directives.
+ * @param args returns the arguments after the subcommand
  */
 export function shareOfGroup(fullName: string, words: () => readonly string[]): 'none' | 'some' | 'all' {
   if (fullName === 'acl|setuser' || fullName === 'acl|deluser') return 'all';
@@ -57,7 +57,7 @@ export function shareOfGroup(fullName: string, words: () => readonly string[]): 
   return names.every(isOfGroup) ? 'all' : 'some';
 }
 
-/** A missing last value is empty. */
+/** Groups arguments into pairs of name and value. A missing last value is empty. */
 export function pairsIn(words: readonly string[]): [name: string, value: string][] {
   return words.flatMap((word, at): [string, string][] => (at % 2 === 0 ? [[word, words[at + 1] ?? '']] : []));
 }
@@ -86,7 +86,7 @@ function wayForArguments(client: Client, { fullName }: Command, request: Request
     case 'psync':
       return request.count > 3 && request.isWord(3, 'failover') ? NO_MEMBER : null;
     case 'cluster|delslots':
-      // `--cluster fix` gives a slot its owner in a transaction that begins with this command.
+      // DELSLOTS is allowed in a transaction, because `--cluster fix` assigns a slot's owner in a transaction that begins with it.
       return client.transaction === null ? MOVE_SLOTS : null;
     case 'acl|setuser':
       return request.text(2) === DEFAULT_USER
@@ -114,7 +114,7 @@ function wayForSettings({ server: { config } }: Client, words: readonly string[]
     const name = directiveNameOf(given);
     const way = name === null ? null : wayToChange(name);
     if (name === null || way === null) continue;
-    // Tools set the present value to be sure of it, and that makes a server read its certificates again.
+    // Setting the current value is allowed, because tools do that to be sure of it, and it makes a server reload its certificates.
     const [[, present]] = config.get([name]);
     const isSame = toLowerAscii(value) === toLowerAscii(present);
     const isSameFile = !/-(file|dir)$/.test(name) || value === present;

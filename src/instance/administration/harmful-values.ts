@@ -1,4 +1,4 @@
-/** The values of directives that would stop the writes, copies, failovers or restarts of a group. Pure. */
+/** The values of directives that would stop the writes, resynchronizations, failovers or restarts of a group. Pure. */
 import type { ConfigValues, DirectiveName } from '../../base/config/directives/index.js';
 import { memoryLimitBytes } from '../../base/config/memory-limit.js';
 
@@ -6,10 +6,13 @@ const KB = 1024;
 const MB = 1024 * KB;
 const REPLICAS_OF_SHARD = 2;
 
-/** A cutover stops the writes of its source with this setting, because no master has so many replicas. The source may be a group. */
+/**
+ * The setting with which a migration's cutover stops the writes at its source, because no master has that many replicas. It must be
+ * allowed, because the source may be a group.
+ */
 export const FENCE = ['min-replicas-to-write', '1000000', 'min-replicas-max-lag', '10'];
 
-/** Returns the harm and the right way, or null. It gets all values as they would be after the command. */
+/** Returns the harm and what to do instead, or null. It gets all values as they would be after the command. */
 type Rule = (values: ConfigValues, hasPassword: boolean) => string | null;
 type NumericName = {
   [Name in DirectiveName]: ConfigValues[Name] extends number ? Name : never;

@@ -1,14 +1,14 @@
 /**
- * Answers `MEMBER PROBE padding`, with which the other members measure their links to this server.
+ * Replies to `MEMBER PROBE padding`, with which the other members measure their links to this server.
  *
- * The reply tells how long ago the server's own work or traffic could last have delayed a probe, because load must not look like a bad link.
+ * The reply says how long ago the server's own work or traffic could last have delayed a probe, because load must not look like a bad link.
  */
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** A pause that could be taken for a retransmission delays the periodic work by at least this time. */
+/** A server pause that could be mistaken for a retransmission delays the cron tick by at least this time. */
 const LATE_TICK_MS = 50;
-/** Clients can fill a link from this rate on, and with large values also a slow one. */
+/** From this rate on, client traffic can saturate a link. With large values it can saturate a slow link at the lower rate below. */
 const HEAVY_BYTES_PER_SECOND = 4_000_000;
 const SLOW_LINK_BYTES_PER_SECOND = 250_000;
 const LARGE_COMMAND_BYTES = 8192;

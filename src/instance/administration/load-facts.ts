@@ -1,8 +1,8 @@
-/** The load of a server, for the view of its member. */
+/** The load metrics that a server reports to its member. */
 import { describeOrigin } from '../../engine/server/dispatch/stall-watch.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** Several periods of a CPU quota. */
+/** CPU usage is sampled over at least this time, which spans several periods of a CPU quota. */
 const SHORTEST_SAMPLE_MS = 500;
 
 export class LoadFacts {
@@ -24,7 +24,7 @@ export class LoadFacts {
       idle: Number(this.server.cronTimer.isResting),
       used_cores: this.usedCores.toFixed(3),
       key_count: keyspace.size,
-      // What another server would need for the same data.
+      // The memory that another server would need for the same data.
       needed_bytes: memory.read() - memory.notCountedBytes - clients.memoryBytes,
       ...(overload && {
         overload_command: overload.command,

@@ -1,4 +1,7 @@
-/** The server's end of the channel to its member. It pushes one notice for a topic, and the next one when the member has read that topic. */
+/**
+ * The server's end of the channel to its member. It pushes one change notice for a topic, and the next one only after the member has read
+ * that topic.
+ */
 import type { Client } from '../../engine/server/clients/client.js';
 import { changeNotice, type ServerTopic } from './protocol.js';
 
@@ -6,7 +9,7 @@ export class MemberChannel {
   private client: Client | null = null;
   private readonly watched = new Set<ServerTopic>();
 
-  /** The member may have missed a notice since it has read the status on an earlier connection. */
+  /** Attaches a new connection, and sends a status notice, because the member may have missed one on its previous connection. */
   attach(client: Client): void {
     if (client === this.client) return;
     this.client = client;
@@ -22,7 +25,7 @@ export class MemberChannel {
     this.watched.add(topic);
   }
 
-  /** The notice passes the replies that wait for a disk. */
+  /** Writes the notice directly to the socket, so that it overtakes replies that wait for the disk. */
   notify(topic: ServerTopic): void {
     if (this.watched.delete(topic) && this.client?.closed === false)
       this.client.connection?.write(Buffer.from(`+${changeNotice(topic)}\r\n`));

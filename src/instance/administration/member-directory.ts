@@ -8,7 +8,7 @@ export const SHARD_DIRECTORY = /^shard-\d+$/;
 /** The directory with the member's state, its ledger and its addresses. */
 export function sharedDirectoryOf(configPath: string, disk: Disk): string {
   const own = dirname(configPath);
-  // An operator may have given such a name to the directory of a whole member.
+  // The name `shard-N` is not enough, because an operator may have given it to the data directory of a whole member.
   const isShard =
     SHARD_DIRECTORY.test(basename(dirname(own))) && disk.versionSync(join(own, STATE_FILE)) === null;
   return isShard ? join(own, '..', '..', basename(own)) : own;

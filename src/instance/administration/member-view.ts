@@ -1,7 +1,7 @@
 /**
- * Tells the member of this server its role, its leader, its record and its reason for waiting when they change.
+ * Reports this server's view to its member whenever it changes: its role, its leader, its membership record and its reason for waiting.
  *
- * The reply to `MEMBER READ` has the number of changes so far, the fields in the form of INFO, the record, and new entries of the slow log.
+ * The reply to `MEMBER READ` has the number of changes so far, the fields in INFO format, the membership record, and new slow log entries.
  */
 import { formatAddress } from '../../client/address.js';
 import type { Cluster } from '../../cluster/cluster.js';
@@ -19,7 +19,7 @@ import type { ServedDataset } from './served-dataset.js';
 import { SlowLogFeed } from './slow-log-feed.js';
 import { REWRITE_REQUEST_MS } from './times.js';
 
-/** The offset moves with each write, so it only travels along. */
+/** The offset changes with each write, so it is included in the view, but triggers no change notice. */
 const OFFSET = /^durable_history_offset:.*/m;
 const SHOWN_DIRECTIVES = [
   'replica-announced',
@@ -30,7 +30,7 @@ const SHOWN_DIRECTIVES = [
 ] as const;
 
 export class MemberView {
-  /** Set in cluster mode. The member asks for the nodes behind this command. */
+  /** Set in cluster mode. The member sends CLUSTER NODES right after `MEMBER READ`, so cluster changes trigger a notice too. */
   cluster: Pick<Cluster, 'view' | 'replicatedSlots'> | null = null;
   rewriteDeferredAtMs = -Infinity;
   private revision = 0;
@@ -56,7 +56,7 @@ export class MemberView {
     });
   }
 
-  /** Compares at the end of this turn, when the state is consistent. */
+  /** Checks for a change of the view at the end of this event loop turn, when the state is consistent. */
   private check(): void {
     if (this.isComparing || !this.channel.isWatched('view')) return;
     this.isComparing = true;
@@ -113,17 +113,21 @@ export class MemberView {
     return info.toString();
   }
 
-  /** For the port for Sentinel clients; INFO does not have these. */
+  /** The fields that the Sentinel port needs, and that INFO does not have. */
   private get discoveryFacts(): Record<string, string> {
     const { group, replicas } = this.replication;
-    // A member's login hides its connection. That also identifies a member that is joining or leaving, and is in no list.
+    // The replicas that have logged in as members, whose connections are hidden. This also identifies a member that is joining or leaving,
+    // and so is in no list.
     const ofMembers = [...replicas.all()]
       .filter(({ client }) => client.isHidden)
       .map(({ address, port }) => formatAddress({ host: address, port }));
     return { promised_to: group.promised.owner, replicas_of_members: ofMembers.join() };
   }
 
-  /** INFO does not have these. Only the clock's correction, exhausted memory and work that needs a turn cause a notice. */
+  /**
+   * The fitness fields, which INFO does not have. Only the clock correction, exhausted memory and work that needs the machine's turn
+   * trigger a change notice.
+   */
   private get fitnessFacts(): Record<string, boolean | number | string> {
     const { config, logStall, steadyNowMs } = this.server;
     const { values } = config;
@@ -156,7 +160,7 @@ export class MemberView {
     return info.toString();
   }
 
-  /** The facts that can change without a step of the group. They are few, because the periodic work compares them. */
+  /** A fingerprint of the state that can change without a step of the durable group. It is small, because each cron tick compares it. */
   private get serverState(): string {
     const status = this.server.persistenceStatus;
     const { role, replicas, priority, group } = this.replication;

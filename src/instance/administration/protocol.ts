@@ -29,7 +29,7 @@ export const SERVER_IDLE = 1;
 export const SERVER_TOPICS = ['view', 'status'] as const;
 export type ServerTopic = (typeof SERVER_TOPICS)[number];
 
-/** Pushed as a status reply. */
+/** The text of a change notice, which is pushed as a status reply. */
 export function changeNotice(topic: ServerTopic): string {
   return `${topic} changed`;
 }
@@ -37,29 +37,31 @@ export function changeNotice(topic: ServerTopic): string {
 export { OWN_USER_PREFIX } from '../../base/resp/observers.js';
 
 export interface Instruction {
-  /** The run to which the numbers below refer. A server tells its files to a member that does not know its run. */
+  /**
+   * The run id of the server process to which the numbers below refer. If it is wrong, the server's status includes its `--config` values.
+   */
   readonly runId: string;
   /** The changes after the position in the server's status. */
   readonly ledger?: { readonly digest: string; readonly position?: Position; readonly changes: Changes };
-  /** The server has all changes that were acknowledged before this closing of its gate. */
+  /** Opens the access gate: the server has all changes that were acknowledged before the gate's closure with this id. */
   readonly confirms?: number;
-  /** The member hears too few others, so a replica may miss changes. */
+  /** The member reaches too few peers, so its replica may miss changes of users and settings. */
   readonly isCutOff?: boolean;
-  /** The waiting commands may run as the batch with this number, or get this error. */
+  /** Grants the turn: the waiting changes of users and settings may run as the batch with this number, or else get this error. */
   readonly turn?: { readonly batch: number; readonly refusal: string | null };
-  /** The group has the changes of this batch, or their commands get this error. */
+  /** The group has stored the changes of this batch, or else their commands get this error. */
   readonly outcome?: { readonly batch: number; readonly problem: string | null };
-  /** To be checked, and not applied. */
+  /** Assignments to validate without applying them. */
   readonly trial?: readonly Assignment[];
-  /** The secret has changed. Replicas at other addresses than these have to log in again. */
+  /** Sent after a rotation of the secret. Replicas at other addresses than these have to log in again. */
   readonly keptReplicas?: readonly string[];
 }
 
 export interface ServerStatus {
   readonly runId: string;
-  /** The digest of the last ledger. */
+  /** The digest of the last ledger that the server has applied. */
   readonly digest: string;
-  /** The server has the member's changes up to here. */
+  /** The position in the member's ledger up to which the server has applied changes. */
   readonly position?: Position;
   /** `AccessGate.closing` */
   readonly doubt: number;
@@ -72,15 +74,15 @@ export interface ServerStatus {
   readonly batch: { readonly number: number; readonly assignments: readonly Assignment[] } | null;
   /** The users and directives of the group in the file of `--config`. */
   readonly files?: readonly Assignment[];
-  /** The subjects whose lines in that file would stop the group. */
+  /** The users and directives whose lines in `--config` would stop the group. */
   readonly harmful: readonly string[];
-  /** For each assignment of the trial: its problem, or null. */
+  /** For each assignment in the instruction's `trial`: its error, or null. */
   readonly problems?: readonly (string | null)[];
 }
 
-/** Other servers were running a slow command this long ago. */
+/** Notifies a server that other servers were running a slow command `ageMs` ago. */
 export interface BusyNotice {
-  /** The names of their members, and in a cluster also their node ids. */
+  /** The member names of the busy servers, and in a cluster also their node ids. */
   readonly peers: readonly string[];
   readonly ageMs: number;
 }
@@ -88,9 +90,9 @@ export interface BusyNotice {
 export interface QuarantinedCall {
   readonly command: string;
   readonly digest: number;
-  /** Equal for calls that differ only in their arguments or database. */
+  /** A digest that is equal for calls that differ only in their arguments or database. */
   readonly family: number;
-  /** The flag whose limit it has exceeded. */
+  /** The flag whose timeout the call has exceeded. */
   readonly setting: string;
   readonly durationSeconds: number;
   /** The call is still running on a master. Only that master's successor refuses it. */

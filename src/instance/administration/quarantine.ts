@@ -18,8 +18,8 @@ type Digests = Pick<QuarantinedCall, 'digest' | 'family'>;
 const ADVICE = 'Split the work, or raise --busy-timeout.';
 
 /**
- * The error for a quarantined call; null for any other. Retries often differ in a timestamp or token, so two quarantined calls of one
- * family refuse the whole family.
+ * The error for a quarantined call; null for any other. Retries often differ in a timestamp or token, so if two calls of the same script or
+ * command (a *family*) are quarantined, all its calls are refused.
  */
 export function quarantineRefusal(
   calls: readonly QuarantinedCall[],
@@ -45,7 +45,7 @@ export function quarantineRefusal(
       );
     if (!checksFamily || digests.family !== call.family) continue;
     relative ??= call;
-    // One call may have stalled several shards.
+    // The two calls must differ, because one call may have stalled several shards.
     if (relative.digest !== call.digest)
       return (
         `STALLED The command was not executed: two calls of the same script or command have blocked a server for longer than ${call.setting}, ` +
@@ -55,7 +55,10 @@ export function quarantineRefusal(
   return null;
 }
 
-/** Refusing every transaction, or every ordinary GET or SADD, would be an outage of its own. */
+/**
+ * Whether a call may be refused because of its family. Refusing every transaction, or every ordinary GET or SADD, would be an outage in
+ * itself.
+ */
 function mayRefuseFamily(command: Command, request: Request): boolean {
   return command.isTimedInRuns ? request.end - request.start > QUICK_REQUEST_BYTES : command.name !== 'exec';
 }

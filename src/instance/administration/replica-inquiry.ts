@@ -1,6 +1,7 @@
 /**
- * Opens the gate of a master whose member hangs, or does not reach the other members. The master asks its replicas for their changes.
- * Most servers have applied a change before it is acknowledged, so the replicas that can acknowledge a write have all that it lacks.
+ * Opens the access gate of a master whose member hangs, or cannot reach the other members. The master queries its replicas for their
+ * changes of users and settings. A majority of the servers has applied each acknowledged change, so the replicas that can acknowledge a
+ * write have all that the master lacks.
  */
 import { sameAddress } from '../../client/address.js';
 import type { CommandLink } from '../../client/command-link.js';
@@ -29,7 +30,7 @@ export class ReplicaInquiry {
     server.closeListeners.push(() => this.close());
   }
 
-  /** @param isInformed this server's own changes count: it is not on a new disk */
+  /** @param isInformed this server's own changes count toward the majority, because it is not on a new disk */
   tick(isInformed: boolean): void {
     const { server } = this;
     const number = this.replication.group.isLeading ? this.gate.closing : 0;
@@ -44,7 +45,7 @@ export class ReplicaInquiry {
   private ask(number: number, neededCount: number): void {
     const { server } = this;
     const peers = server.config.values['durable-peers'];
-    // A new member that the others do not list yet need not have a change.
+    // Only listed peers are queried, because a new member that the others do not list yet may lack a change.
     const addresses = this.replication.replicas.list
       .filter(({ client }) => isOwnPart(client))
       .map(({ address, port }) => ({ host: address, port }))

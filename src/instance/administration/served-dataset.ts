@@ -1,6 +1,7 @@
 /**
- * The identity of the dataset at a member's server (replication/dataset/identity.ts). The member keeps the label, and sets it by the
- * directive `dataset-state`. The server adds its position, shows both in INFO, and passes a restore's request for a branch on.
+ * The identity of the dataset at a member's server (replication/dataset/identity.ts). The member stores the label, and sets it with the
+ * directive `dataset-state`. The server adds its replication position, shows both in INFO, and forwards a restore's request for a new
+ * branch to the member.
  */
 import * as v from 'valibot';
 import { hex, parseJson, type Shaped } from '../../base/platform/json-shapes.js';
@@ -24,7 +25,7 @@ const stateShape = v.object({
   label: labelShape,
   /** The group waits for an operator, and serves no data. */
   isWithheld: v.boolean(),
-  /** Marks the snapshots that this server saves. */
+  /** The member's id, which the server writes into its snapshots. */
   memberId: hex,
 });
 export type DatasetDirective = Shaped<typeof stateShape>;
@@ -34,9 +35,9 @@ export type RestoreRequest = Shaped<typeof restoreRequestShape>;
 
 export class ServedDataset implements Gate {
   readonly rank = GateRank.Withheld;
-  /** Null under a member of an earlier release. */
+  /** The parsed `dataset-state`; null under a member of an earlier release. */
   state: DatasetDirective | null = null;
-  /** The clients that wait for their branch. The member handles one after the other. */
+  /** The restore clients that wait for their new branch. The member handles them one at a time. */
   private readonly requests = new Map<Client, RestoreRequest>();
   private readonly admitted = new WeakSet<Client>();
 
@@ -72,7 +73,7 @@ export class ServedDataset implements Gate {
     return '';
   }
 
-  /** Most members have stored this branch. */
+  /** Replies to the restores that wait for this branch, which a majority has now stored. */
   confirmBranch(branch: string): void {
     for (const [client, request] of this.requests) {
       if (request.branch !== branch) continue;
@@ -81,7 +82,10 @@ export class ServedDataset implements Gate {
     }
   }
 
-  /** A replica from outside would replace its data by none. */
+  /**
+   * Refuses data commands while the group is withheld. PSYNC is refused too, because an external replica would replace its data with an
+   * empty dataset.
+   */
   refusal(client: Client, command: Command): string | null {
     if (isOwnPart(client) || this.admitted.has(client)) return null;
     if (command.name === 'psync' || command.name === 'sync') return WITHHELD;

@@ -1,6 +1,23 @@
 /**
- * The data server of a member of `vedette serve`. Its users and settings are those of the group, which its member brings (protocol.ts).
- * They never enter the replication stream, the AOF or a snapshot, so no other replica has them.
+ * The server's side of the group-wide users and settings under `vedette serve`, and the handler of its member's commands (protocol.ts).
+ *
+ * A client may send ACL SETUSER, ACL DELUSER or CONFIG SET to any server, and expects the change to survive a failover. These changes never
+ * enter the replication stream, the AOF or a snapshot, so replicas outside the group do not get them. The members replicate them instead
+ * (member/access/administrator.ts).
+ *
+ * The server upholds two rules. It acknowledges a change only after its member has confirmed that the group has stored it. And it runs no
+ * command that depends on users and settings while it may lack an acknowledged change.
+ *
+ * {@link ManagedServer.intercept} sees each client command, and applies in order:
+ *
+ * 1. The quarantine of commands that have stalled a server (quarantine.ts).
+ * 2. The guards against commands that would break the group (guards.ts).
+ * 3. The access gate, which is closed after a start, a promotion or an absence, until the member has queried a majority (access-gate.ts).
+ *    If the member hangs, a master queries its replicas itself (replica-inquiry.ts).
+ * 4. For a change of users or settings, the wait for the member's turn. The command then runs in a batch, and its reply waits for the
+ *    commit (batches.ts).
+ *
+ * Changes from other servers arrive with `MEMBER TELL`, or from the member's file at the start, and group-values.ts applies them.
  */
 import { join } from 'node:path';
 import * as v from 'valibot';
@@ -67,9 +84,9 @@ export class ServedServer implements Administration {
   private readonly gate: AccessGate;
   private readonly batches: Batches;
   private readonly inquiry: ReplicaInquiry;
-  /** This copy has once had all acknowledged changes. */
+  /** Whether this server has had all acknowledged changes at some point, unlike one on a new disk. */
   private isInformed = false;
-  /** Null before the start. */
+  /** The group's users and settings; null before the start. */
   private values: GroupValues | null = null;
   private quarantine: readonly QuarantinedCall[] = [];
   private mayRewrite = true;
@@ -116,15 +133,19 @@ export class ServedServer implements Administration {
     return this.dataset.state?.memberId;
   }
 
-  /** The member sends its first correction before it opens the gate, or while the voters elect this server. */
+  /**
+   * Keys must not expire until the clock is corrected. The member sends its first correction before it opens the access gate, or while the
+   * voters elect this server.
+   */
   get holdsExpiry(): boolean {
     return this.server.role === 'master' && (this.gate.closing !== 0 || !this.replication.group.isLeading);
   }
 
-  /** Applies the member's copy of the changes. Called before the data are loaded, because some settings concern the load. */
+  /** Applies the changes in the member's ledger. Called before the data are loaded, because some settings affect the load. */
   start(lines: OtherLines): void {
     const { acl, config } = this.server;
-    // The member's own lines decide, because an earlier CONFIG SET of protected-mode would lock the other members out.
+    // This is read before the group's changes are applied, because an earlier CONFIG SET of protected-mode would lock the other members
+    // out.
     this.isOpenToClients = acl.defaultUser.isOpen && !config.values['protected-mode'];
     this.values = new GroupValues(this.server, lines);
     this.readFile(this.values);
@@ -132,7 +153,10 @@ export class ServedServer implements Administration {
     this.server.cronTasks.push(() => this.tick());
   }
 
-  /** Half of a script must not enter this server's history. It is not in the log yet, so a restart takes it back. */
+  /**
+   * Exits if a script has written and is still running, because half a script must not enter this server's history. Its writes are not in
+   * the AOF yet, so a restart discards them.
+   */
   beforeDemotion(): void {
     const { suspension, propagation, log, platform } = this.server;
     if (!suspension.isActive || propagation.isEmpty) return;
@@ -142,7 +166,7 @@ export class ServedServer implements Administration {
     platform.processes.exit(1);
   }
 
-  /** A member that hangs must not let the log fill the disk. */
+  /** Whether an AOF rewrite must wait for the machine's turn. It does not if the member hangs, because the AOF would fill the disk. */
   defersRewrite(): boolean {
     const { steadyNowMs } = this.server;
     if (this.mayRewrite || steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS) return false;
@@ -150,7 +174,10 @@ export class ServedServer implements Administration {
     return true;
   }
 
-  /** A master that lacks replicas takes no writes, so it does not wait. */
+  /**
+   * Whether a full resynchronization must wait for the machine's turn. It does not if the master lacks replicas, because it then accepts no
+   * writes.
+   */
   defersFullSync(): boolean {
     const { group } = this.replication;
     if (this.maySendSnapshot || this.server.steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS) return false;
@@ -330,12 +357,13 @@ export class ServedServer implements Administration {
     const { server, values } = this;
     if (server.role !== 'master') this.noticeStandstill();
     const isMemberSilent = server.steadyNowMs - this.heardAtMs > MEMBER_TIMEOUT_MS;
-    // A member that hangs brings no change, and the others go on without it.
+    // A replica closes its access gate if its member hangs, because it then gets no changes, while the other members continue without it.
     if (server.role !== 'master' && isMemberSilent) this.gate.close('absence');
     this.isInformed ||= this.gate.closing === 0;
     this.inquiry.tick(this.isInformed);
     this.tickedAtMs = server.steadyNowMs;
-    // A setting can cut the member's connection, and the file may take that setting back.
+    // Reads the ledger's file while the member is silent, because a setting can break the member's connection, and the file may revert that
+    // setting.
     if (values !== null && isMemberSilent) this.readFile(values);
   }
 
@@ -345,7 +373,7 @@ export class ServedServer implements Administration {
     this.gate.close('absence');
   }
 
-  /** The member reports a damaged file, and sends its changes anyway. */
+  /** Applies the ledger's file. A corrupt file is ignored, because the member reports it, and sends its changes anyway. */
   private readFile(values: GroupValues): void {
     const { config, platform, log } = this.server;
     const path = join(sharedDirectoryOf(config.filePath ?? '', platform.disk), CHANGES_FILE);

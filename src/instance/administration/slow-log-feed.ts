@@ -1,4 +1,4 @@
-/** Gives the member of this server the new entries of the slow log, which it adds to that of the group. */
+/** Passes this server's new slow log entries to its member, which adds them to the group's slow log. */
 import * as v from 'valibot';
 import { count, hex, type Shaped } from '../../base/platform/json-shapes.js';
 import { OBSERVER_NAME } from '../../base/resp/observers.js';
@@ -6,11 +6,11 @@ import type { Server } from '../../engine/server/server.js';
 import { REACTION_MS } from './times.js';
 
 export const MOST_SLOW_COMMANDS = 128;
-/** All members get each entry, so it is shorter than in SLOWLOG. */
+/** Entries are truncated more than in SLOWLOG, because all members get each one. */
 const MOST_WORDS = 8;
 const LONGEST_WORD_BYTES = 100;
 
-/** Texts are bytes. */
+/** The fields of a slow log entry. Strings are bytes, and `words` has the command's arguments. */
 export const slowCommandFields = {
   id: count,
   atSeconds: count,
@@ -22,7 +22,7 @@ export const slowCommandFields = {
 
 export const slowLogNewsShape = v.object({
   runId: hex,
-  /** The calls of SLOWLOG RESET in this run. */
+  /** The number of SLOWLOG RESET calls since the server started. */
   resets: count,
   /** The newest first. */
   entries: v.array(v.object(slowCommandFields)),
@@ -31,7 +31,7 @@ export const slowLogNewsShape = v.object({
 export type SlowLogNews = Shaped<typeof slowLogNewsShape>;
 
 export class SlowLogFeed {
-  /** Changes when there are news, but not more often than the member would ask anyway. */
+  /** Changes when the slow log has changed, but not more often than the member would poll anyway. */
   revision = 0;
   private changedAtMs = -Infinity;
   private nextId = 0;
@@ -46,14 +46,17 @@ export class SlowLogFeed {
     this.changedAtMs = steadyNowMs;
   }
 
-  /** JSON, or nothing if the log was never used. @param repeatsAll the former news may not have arrived */
+  /**
+   * The new entries as JSON, or empty if the slow log was never used.
+   * @param repeatsAll include all entries, because earlier updates may not have arrived
+   */
   takeNews(repeatsAll: boolean): string {
     if (this.revision === 0) return '';
     const { runId, commandLogs } = this.server;
     const entries = commandLogs.slow
       .latest(MOST_SLOW_COMMANDS)
       .filter(({ id, isReplayed }) => !isReplayed && (repeatsAll || id >= this.nextId))
-      // On a starved machine each look at the log would add its own questions.
+      // Monitoring commands are left out, because on a starved machine each read of the slow log would add its own commands.
       .filter(({ clientName }) => clientName !== OBSERVER_NAME)
       .map(({ id, atSeconds, amount, args, clientAddress, clientName }) => ({
         id,

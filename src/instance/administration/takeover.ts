@@ -1,4 +1,7 @@
-/** `MEMBER TAKEOVER`: this replica campaigns because most members have bad links to its master. The rules of the election are the usual ones. */
+/**
+ * `MEMBER TAKEOVER`: this replica starts an election, because a majority of the members has bad links to its master. The usual election
+ * rules apply.
+ */
 import * as v from 'valibot';
 import { count } from '../../base/platform/json-shapes.js';
 import type { Cluster } from '../../cluster/cluster.js';
@@ -8,15 +11,23 @@ import { saveRole } from '../../replication/group/saved-role.js';
 import type { Replication } from '../../replication/replication.js';
 
 export const takeoverShape = v.object({
-  /** The term of the master that the members have judged. Its successor must not be deposed. */
+  /**
+   * The term of the master whose links are bad. The request is ignored in a later term, so that it cannot depose that master's successor.
+   */
   term: count,
-  /** The master's server is known to run. Otherwise this one must hear it, because the usual election replaces a silent master. */
+  /**
+   * Whether the master is known to be running. If not, this replica campaigns only while it hears the master, because the usual election
+   * replaces a silent one.
+   */
   isMasterAlive: v.boolean(),
 });
 
 export type Takeover = v.InferOutput<typeof takeoverShape>;
 
-/** The first candidate loses if it lacks the last writes, but has already stopped the master. So the next one campaigns as soon as its promise allows. */
+/**
+ * Starts the election as soon as this replica's promise to an earlier candidate allows. That candidate loses if it lacks the last writes,
+ * but has already stopped the master.
+ */
 export function takeOver(
   server: Server,
   replication: Replication,

@@ -50,7 +50,6 @@ Examples:
 `;
 }
 
-/** The facts that the logo shows. */
 export interface LogoFacts {
   readonly runningMode: 'standalone' | 'sentinel' | 'cluster';
   readonly port: number;

@@ -1,4 +1,4 @@
-/** Writes a report into the log when a server crashes. The server always ends afterwards. */
+/** Writes a report into the log when a server crashes. The server always exits afterwards. */
 
 import { REDIS_VERSION, VEDETTE_VERSION } from '../../base/config/version.js';
 import type { Logger } from '../../base/log/logger.js';
@@ -9,10 +9,10 @@ import type { Server } from '../../engine/server/server.js';
 
 /** The signals that a report is written for, with their numbers. */
 const FATAL_SIGNALS = { SIGABRT: 6, SIGSEGV: 11 } as const;
-/** The exit status of a process that a signal ended is this number plus that of the signal. */
+/** The exit status of a process that a signal has terminated is this number plus the signal's number. */
 const SHELL_STATUS_OF_SIGNALS = 128;
 
-/** Writes a report into the log when an error is not caught, and ends the process with status 1. */
+/** Writes a report into the log for an uncaught error, and exits with status 1. */
 export function reportUnexpectedErrors(
   host: Pick<HostProcess, 'onUnexpectedError' | 'daemonStarter'>,
   log: Logger,
@@ -26,8 +26,8 @@ export function reportUnexpectedErrors(
 }
 
 /**
- * Writes a report at SIGABRT, with which an operator ends a server to see its state, and at DEBUG SEGFAULT, which shows
- * the report of a crash. A real SIGSEGV ends the process at once, before any JavaScript can run.
+ * Writes a report at SIGABRT, with which an operator terminates a server to see its state, and at DEBUG SEGFAULT, which simulates a crash.
+ * A real SIGSEGV terminates the process immediately, before any JavaScript can run.
  */
 export function reportFatalSignals(
   server: Pick<Server, 'info' | 'beginTurn' | 'debugSubcommands'>,
@@ -44,7 +44,7 @@ export function reportFatalSignals(
   server.debugSubcommands.set('segfault', () => end('SIGSEGV'));
 }
 
-/** The lines of the report. Tools search for the first one. */
+/** The lines of the bug report. Tools search for the first line. */
 export function bugReport(error: unknown): string[] {
   const details = isError(error) ? (error.stack ?? String(error)) : String(error);
   return framed([

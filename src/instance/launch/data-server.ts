@@ -32,7 +32,7 @@ import { checkFailedSyncs } from '../../replication/group/failed-sync-claim.js';
 import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-log.js';
 
 export interface DataService extends Service {
-  /** Null outside cluster mode. */
+  /** The cluster node; null outside cluster mode. */
   readonly cluster: Cluster | null;
   readonly replication: Replication;
   readonly persistence: Persistence;
@@ -135,7 +135,7 @@ function masterAddress(view: ClusterView): { host: string; port: number } | null
     : { host: master.host, port: replicationPortOf(master, view) };
 }
 
-/** The name server may fail together with the master. The election then needs the addresses of all members. */
+/** Caches the addresses of the durable group's members, because DNS may fail together with the master, and the election needs them all. */
 function learnAddressesOfGroup({ cronTasks, platform }: Server, { group }: Replication): void {
   let learned: typeof group.record = null;
   cronTasks.push(() => {
@@ -155,7 +155,7 @@ function warmUpConfigRewrite(server: Server): void {
   });
 }
 
-/** Applies the `rename-command` lines. Called after all parts have registered their commands. */
+/** Applies the `rename-command` lines. Called after all components have registered their commands. */
 export function renameCommands(server: Server, lines: readonly ConfigLine[]): void {
   for (const line of lines) {
     const [, name = '', newName = ''] = line.words;

@@ -1,9 +1,9 @@
 /**
- * Starts a server or sentinel from a command line: configuration, starting in the background, log, listening, loading,
- * signals. data-server.ts and sentinel-server.ts compose the parts of the server itself.
+ * Starts a server or sentinel from a command line: configuration, daemonizing, log, listening, loading, signals. data-server.ts and
+ * sentinel-server.ts compose the components of the server itself.
  *
- * A problem that prevents the start is written to standard error or the log, and a background process also reports it
- * to the process that started it. The process then ends with status 1.
+ * A problem that prevents the start is written to standard error or the log, and a daemon also reports it to the process that started it.
+ * The process then exits with status 1.
  */
 
 import { shownPort } from '../../base/config/client-port.js';
@@ -150,7 +150,9 @@ class Launch {
     }
   }
 
-  /** A server that is started by hand in the folder of a member of `vedette serve` must not share it with that member. */
+  /**
+   * Locks the directory if it belongs to a member of `vedette serve`, because a manually started server must not share it with that member.
+   */
   private lockMembersFolder(): boolean {
     const { disk } = this.platform;
     const path = disk.absolutePath(LOCK_FILE);
@@ -162,7 +164,7 @@ class Launch {
     return false;
   }
 
-  /** Starts this program again without a terminal. This process ends when the other one runs or has failed. */
+  /** Starts this program again as a daemon. This process exits when the daemon is running or has failed. */
   private goToBackground(): void {
     const { host, platform } = this;
     host.startInBackground(this.startDirectory, this.standardInput, (outcome) => {
@@ -241,7 +243,7 @@ class Launch {
     }
   }
 
-  /** Logs why the start failed and ends the process. */
+  /** Logs why the start failed, and exits. */
   private fail(text: string): void {
     this.pidFile?.remove();
     for (const line of text.split('\n')) this.log.warning(bytesFromText(line));

@@ -1,10 +1,10 @@
-/** Removes the temporary files that a killed server has left beside its snapshot, its log and its state files. */
+/** Removes the temporary files that a killed server has left beside its snapshot, its AOF and its state files. */
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { removeLeftovers, replacementPrefix } from '../../base/platform/temporary-paths.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** @param prefixes those of the service's other temporary files */
+/** @param prefixes the name prefixes of the service's other temporary files */
 export function removeLeftoversAtStart({ config, platform, log }: Server, prefixes: readonly string[]): void {
   const { aclfile, 'cluster-config-file': nodesFile, 'durable-group-file': groupFile } = config.values;
   const stateFiles = [config.filePath ?? '', textFromBytes(aclfile), textFromBytes(nodesFile), groupFile]

@@ -8,7 +8,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { hostOf, mayBeSkipped } from './listeners.js';
 
-/** The directive, and the reason in bytes. */
+/** A configuration error: the directive, and the reason as bytes. */
 export type Mistake = readonly [directive: keyof ServerConfig['values'], reason: string];
 
 const SOCKET_PATH_BYTES = { bsd: 104, others: 108 };
@@ -38,7 +38,7 @@ export function findBindMistakes(
   const entries = values.port === 0 && values['tls-port'] === 0 ? [] : values.bind;
   const open: Listener[] = [];
   const mistakes: Mistake[] = [];
-  // All addresses get the same port, so that those that overlap are found.
+  // All addresses get the same port, so that overlapping addresses are detected.
   const next = (index: number, port: number): void => {
     const entry = entries.at(index);
     if (entry === undefined) {

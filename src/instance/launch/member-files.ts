@@ -1,6 +1,6 @@
 /**
- * The files through which a member of `vedette serve` and its parts tell each other what no command can: the addresses that are
- * needed before the first connection, and the reason why a server has not started. They lie beside the parts' configuration.
+ * The files through which a member of `vedette serve` and its servers exchange what no command can carry: the addresses that are needed
+ * before the first connection, and the reason why a server has not started. They are in the same directory as the server's configuration.
  */
 import { dirname, join } from 'node:path';
 import type { ServerConfig } from '../../base/config/server-config.js';
@@ -14,7 +14,7 @@ export const LOCK_FILE = 'member.lock';
 export const LOAD_FAILURE_FILE = 'load-failure.txt';
 export const ADDRESSES_FILE = 'addresses.txt';
 
-/** The directory `member/` if this process is the part of a member; null otherwise. */
+/** The directory `member/` if a member has started this process; null otherwise. */
 export function memberDirectoryOf({ filePath }: ServerConfig, disk: Disk): string | null {
   if (filePath === null) return null;
   return disk.statusSync(join(sharedDirectoryOf(filePath, disk), STATE_FILE)) === null
@@ -22,13 +22,13 @@ export function memberDirectoryOf({ filePath }: ServerConfig, disk: Disk): strin
     : dirname(filePath);
 }
 
-/** Tells the member, if there is one, why its server could not load the data. */
+/** Reports to the member, if there is one, why its server could not load the data. */
 export function reportLoadFailure(config: ServerConfig, disk: Disk, problem: string): void {
   const directory = memberDirectoryOf(config, disk);
   try {
     if (directory !== null) disk.writeFileSync(join(directory, LOAD_FAILURE_FILE), Buffer.from(problem));
   } catch (error) {
-    // The log has the problem too, and the member notices a failing disk by itself.
+    // A write error is ignored, because the log has the problem too, and the member detects a failing disk by itself.
     if (!isSystemError(error)) throw error;
   }
 }
@@ -38,7 +38,7 @@ export class Addresses implements AddressBook {
   readonly byName = new Map<string, readonly string[]>();
   private readonly localHosts = new Map<string, string>();
 
-  /** A file that is missing or cannot be read has no addresses, and damaged lines are left out. The member writes it again. */
+  /** A missing or unreadable file gives no addresses, and corrupt lines are skipped. The member writes the file again. */
   static read(disk: Disk, directory: string): Addresses {
     const addresses = new Addresses();
     let text = '';
@@ -81,7 +81,7 @@ export class Addresses implements AddressBook {
   }
 }
 
-/** The address book of a part. It follows the changes of the member's file. */
+/** The address book of a member's server. It follows the changes of the member's file. */
 export function addressBookOf(disk: Disk, configPath: string): AddressBook {
   const directory = sharedDirectoryOf(configPath, disk);
   let version: string | null = null;
@@ -93,7 +93,7 @@ export function addressBookOf(disk: Disk, configPath: string): AddressBook {
     return addresses;
   };
   return {
-    // Otherwise each server of a machine would start its own processes for look-ups.
+    // A shard's server relies on the member's lookups, because otherwise each server of a machine would start its own resolver processes.
     replacesLookUps: directory !== dirname(configPath),
     lastAddresses: (name) => current().lastAddresses(name),
     localHostFor: (host, port) => current().localHostFor(host, port),

@@ -7,14 +7,14 @@ import type { ServerConfig } from '../../base/config/server-config.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Disk } from '../../base/platform/platform.js';
 
-/** Redis reserves this number of descriptors. It is the least reserve here, too. */
+/** Redis reserves this number of file descriptors. It is the minimum reserve here too. */
 const LEAST_RESERVED_DESCRIPTORS = 32;
 /**
- * No client gets one of the last descriptors. They are for what may be open at one time: a snapshot, a rewrite of the log and
- * the configuration file with their directories, the log's files, the transfer from a master, and the pipes of a child process.
+ * No client gets one of the last file descriptors. They are for what may be open simultaneously: a snapshot, an AOF rewrite and a
+ * configuration rewrite with their directories, the AOF's files, the transfer from a master, and the pipes of a child process.
  */
 const SPARE_DESCRIPTORS = 20;
-/** Open for good besides the listeners: the append-only log, the link to a master, and Node's own for signals and errors. */
+/** The descriptors that are always open besides the listeners: the AOF, the link to a master, and Node's own for signals and errors. */
 const LASTING_DESCRIPTORS = 6;
 
 type ProcessFiles = Pick<Disk, 'readFileSync' | 'listDirectorySync'>;
@@ -51,7 +51,7 @@ function reservedDescriptors({ values }: ServerConfig, disk: ProcessFiles): numb
 /** The lowest descriptor that no client may have. It keeps the spare ones free when links to other servers take more than the reserve. */
 export function firstSpareDescriptor(disk: ProcessFiles): number {
   const limit = openFilesLimit(disk) ?? Infinity;
-  // With a very low limit there must still be room for the operator.
+  // With a very low limit fewer descriptors are kept spare, so that an operator can still connect.
   return limit - Math.min(SPARE_DESCRIPTORS, Math.floor((limit - (openDescriptors(disk) ?? 0)) / 3));
 }
 

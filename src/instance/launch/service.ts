@@ -12,12 +12,12 @@ export const READY = 'Ready to accept connections';
 /** The current role of a data server. */
 export type Role = 'master' | 'replica';
 
-/** The parts from which a server is composed. */
+/** The dependencies from which a server is composed. */
 export interface ServiceParts {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: ServerLog;
-  /** The configuration lines that the composed parts parse. */
+  /** The configuration lines that the server's components parse themselves. */
   readonly lines: OtherLines;
   /** Called when a data server changes its role. */
   readonly onRoleChange: (role: Role) => void;
@@ -32,7 +32,7 @@ export interface Service {
    * @param done called with null when the server is ready, or with the reason why it cannot start
    */
   start(done: (problem: string | null) => void): void;
-  /** Called before {@link start}. Returns the reason why the server cannot have its files, or null. */
+  /** Called before {@link start}. Returns why the server cannot lock its files, or null. */
   readonly lockFiles?: () => string | null;
   /** The status that a supervisor shows, in Redis's words. */
   status(): string;
@@ -42,6 +42,6 @@ export interface Service {
 
 /**
  * Composes a server.
- * @throws {ConfigFileError} for a line that one of the parts refuses
+ * @throws {ConfigFileError} for a line that one of the components refuses
  */
 export type Compose = (ingredients: ServiceParts) => Service;

@@ -1,13 +1,13 @@
 /**
- * Composes a server, starts it and ends it. Real processes (launch.ts) and those of the simulator start with this
- * function, so that both have the same sequence: compose, listen, load.
+ * Composes a server, starts it and shuts it down. Real processes (launch.ts) and those of the simulator start with this function, so that
+ * both have the same sequence: compose, listen, load.
  */
 import { withoutUserData } from '../../base/log/user-data.js';
 import { Listeners, type ListenerKind } from './listeners.js';
 import { addressBookOf, memberDirectoryOf } from './member-files.js';
 import type { Role, Service, ServiceParts } from './service.js';
 
-/** The steps of a start, for the process around the server. */
+/** Callbacks for the steps of a server's start, implemented by the process that hosts it. */
 export interface StartListener<Composed extends Service> {
   /** The server is composed, and nothing has started yet. */
   onComposed(service: Composed): void;
@@ -15,15 +15,15 @@ export interface StartListener<Composed extends Service> {
   onListening?(): void;
   /** The server has loaded its data and accepts commands. */
   onReady(service: Composed, kinds: readonly ListenerKind[]): void;
-  /** The server cannot start. The process has to end. */
+  /** The server cannot start. The process has to exit. */
   onFailure(problem: string): void;
   /** A data server has taken a role. */
   onRoleChange?(role: Role): void;
-  /** The server has shut down, and the process ends next. */
+  /** The server has shut down, and the process exits next. */
   onShutdown?(): void;
 }
 
-/** @throws the errors of the composer, for a configuration that one of the parts refuses */
+/** @throws the errors of the composer, for a configuration that one of the components refuses */
 export function startService<Composed extends Service>(
   compose: (parts: ServiceParts) => Composed,
   parts: Omit<ServiceParts, 'onRoleChange'>,
@@ -62,7 +62,7 @@ export function startService<Composed extends Service>(
     return;
   }
   listeners.start((listenProblem) => {
-    // A second start with the same configuration is reported by its port, as in Redis.
+    // The port is checked before the file locks, so that a second start with the same configuration fails on its port, as in Redis.
     const conflict = listenProblem ?? service.lockFiles?.() ?? null;
     if (conflict !== null) {
       listener.onFailure(conflict);

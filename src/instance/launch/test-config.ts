@@ -1,8 +1,8 @@
 /**
- * `--test-config`: checks a configuration and the files that it names, and reports all mistakes with their lines.
+ * `--test-config`: checks a configuration and the files that it names, and reports all errors with their lines.
  *
- * The checks are those of a start: the server is composed, on a disk that drops all writes, and never started. A start ends
- * at the first mistake, so a refused line is left out and the server is composed again.
+ * The checks are those of a start: the server is composed, on a disk that drops all writes, and never started. A start stops at the first
+ * error, so a refused line is left out and the server is composed again.
  */
 import { loadConfig, type LoadedLines } from '../../base/config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable, type ConfigLine } from '../../base/config/errors.js';
@@ -86,7 +86,7 @@ function report(
   else errors.write(`${mistakes.length} ${mistakes.length === 1 ? 'mistake' : 'mistakes'}\n`);
 }
 
-/** The places of the files that a start opens. `vedette-check-rdb` and `vedette-check-aof` check their content. */
+/** Checks the paths of the data files that a start opens. `vedette-check-rdb` and `vedette-check-aof` check their content. */
 function* dataMistakes({ disk }: Platform, { values, mode }: ServerConfig): Iterable<Mistake> {
   if (mode === 'sentinel') return;
   const statusOf = (name: string) => (name === '' ? null : disk.statusSync(textFromBytes(name)));
@@ -106,7 +106,7 @@ function* dataMistakes({ disk }: Platform, { values, mode }: ServerConfig): Iter
     yield ['appendonly', "Can't write the append-only log: Permission denied"];
 }
 
-/** A write fails if the real one would, and otherwise does nothing. */
+/** Wraps a disk so that a write fails if the real one would, and otherwise does nothing. */
 function withoutWrites(disk: Disk): Disk {
   const tryWrite = (path: string): void => {
     const folder = disk.absolutePath(`${path}/..`);

@@ -1,4 +1,7 @@
-/** Executes a batch of the source's writes inside the running command, so that they share one execution unit with their position. */
+/**
+ * Executes a batch of the migration source's writes inside the running command, so that they share one execution unit with their stream
+ * position.
+ */
 import { quoteBytes, toUpperAscii } from '../../base/resp/ascii.js';
 import { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -6,7 +9,10 @@ import type { Command } from '../../engine/server/dispatch/command.js';
 
 const MAX_SHOWN_BYTES = 128;
 
-/** `SET of the key "a"`. @param command undefined for an unknown one, whose first argument is usually its key */
+/**
+ * Describes a write for an error message, as in `SET of the key "a"`.
+ * @param command undefined for an unknown command, whose first argument is usually its key
+ */
 export function describeWrite(command: Command | undefined, request: Request): string {
   const shown = (index: number): string => quoteBytes(request.text(index).slice(0, MAX_SHOWN_BYTES));
   const name = toUpperAscii(shown(0).slice(1, -1));
@@ -58,6 +64,6 @@ function execute(caller: Client, applier: Client, command: Command, request: Req
   if (refusal !== null) return refusal;
   const { errorCount } = reply;
   dispatcher.execute(applier, command, request);
-  // Each shard of a source cluster deletes the same library.
+  // An error of FUNCTION DELETE is ignored, because each shard of a source cluster deletes the same library.
   return reply.errorCount === errorCount || command.fullName === 'function|delete' ? null : reply.lastError;
 }

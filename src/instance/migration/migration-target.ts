@@ -39,9 +39,11 @@ export class MigrationTarget implements Gate {
   record: MigrationRecord = {};
   private readonly restores: RestoreGate;
   private applier: Client | null = null;
-  /** The running sweep, with the arguments of its command. Any other change of the record or the data ends it. */
+  /**
+   * The sweep over the keys that is in progress, with the arguments of its command. Any other change of the record or the data aborts it.
+   */
   private sweeping: { readonly words: string; readonly sweep: Sweep } | null = null;
-  /** The beginning of each client's next batch. */
+  /** The chunks that each client has sent so far of its next batch. */
   private readonly parts = new WeakMap<Client, { readonly chunks: Buffer[]; bytes: number }>();
 
   constructor(
@@ -53,7 +55,7 @@ export class MigrationTarget implements Gate {
       this.apply(client, Buffer.alloc(0), { restores }),
     );
     server.commands.registerUnlisted(this.commandSpec());
-    // The member tells the dataset's id after the data are loaded.
+    // The gate is checked again at each tick, because the member sets the dataset's id only after the data are loaded.
     server.cronTasks.push(() => server.isMigrating && this.updateGate());
     server.info.add(INFO_ORDER.migration, {
       name: 'migration',
@@ -91,7 +93,7 @@ export class MigrationTarget implements Gate {
     return writesKeys(client, command) || SLOT_MOVES.has(command.fullName) ? this.refusalText : null;
   }
 
-  /** Takes the record of the snapshot that was loaded last. */
+  /** Adopts the migration record of the snapshot that was loaded last. */
   takeLoaded(): void {
     const { loadedFields } = this.server.keyspace;
     const json = loadedFields.get(MIGRATION_FIELD);
@@ -204,7 +206,7 @@ export class MigrationTarget implements Gate {
     client.reply.integer(Number(sweep.isComplete));
   }
 
-  /** Replies with an error and returns null, unless the record has the expected fields. */
+  /** Parses the changes of a request. Replies with an error and returns null unless the migration record has the expected fields. */
   private changesIn({ reply }: Client, request: Request, own: MigrationRecord = {}): MigrationRecord | null {
     const [expected, changes] = [parseRecord(request.text(2)), parseRecord(request.text(3))];
     const present = new Map(Object.entries({ ...this.state, ...own }));
@@ -223,7 +225,7 @@ export class MigrationTarget implements Gate {
       this.applier ??= server.clients.createInternal('normal');
       failure = applyBatch(client, this.applier, batch);
     } finally {
-      // Part of a failed batch is applied, so no position describes the data any more.
+      // A failed batch is partly applied, so no stream position describes the data any more.
       const own = failure === null ? changes : { failure };
       const outcome = this.isVoid ? { ...cleared(this.record, /^/), ...own } : own;
       this.change(outcome);
@@ -257,7 +259,7 @@ export class MigrationTarget implements Gate {
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;
     if (!server.isMigrating) return server.gates.remove(this);
     server.gates.add(this);
-    // A waiting BLPOP has passed the gate already, and would consume copied elements.
+    // Unblocks waiting writers, because a blocked BLPOP has already passed the gate, and would consume migrated elements.
     for (const client of [...server.clients.all()])
       if (client.blocked?.kind === 'keys' && client.command?.isWrite === true)
         server.blocking.unblock(client, this.refusalText);
@@ -268,7 +270,9 @@ function argumentOf(request: Request, index: number): Buffer {
   return request.buffer.subarray(request.startOf(index), request.endOf(index));
 }
 
-/** Stock replicas and backups ignore an unknown capability. */
+/**
+ * The command that replicates a change of the record. It is a REPLCONF capability, because stock replicas and backups ignore unknown ones.
+ */
 function migrationCommand(changes: MigrationRecord): string[] {
   return recordCommand(MIGRATION_RECORD_PREFIX + JSON.stringify(changes));
 }

@@ -19,10 +19,10 @@ export class RestoreGate implements Gate {
   readonly rank = GateRank.Restore;
   private text = '';
   private marks: readonly TargetMark[] = [];
-  /** The marks that each connection has seen. A restore that takes over from another one has a new id, and so locks it out. */
+  /** The restore marks that each connection has seen. A restore that supersedes another one has a new id, and so locks the old one out. */
   private readonly admitted = new WeakMap<Client, readonly string[]>();
 
-  /** @param store changes the field of the record, which comes back through {@link install} */
+  /** @param store writes the marks into the migration record, from which they come back through {@link install} */
   constructor(
     private readonly server: Server,
     private readonly store: (client: Client, text: string) => void,
@@ -51,7 +51,7 @@ export class RestoreGate implements Gate {
     this.marks = parseMarks(text) ?? [];
     if (this.marks.length === 0) return server.gates.remove(this);
     server.gates.add(this);
-    // A waiting BLPOP or XREAD has passed the gate already.
+    // Unblocks waiting clients, because a blocked BLPOP or XREAD has already passed the gate.
     for (const client of [...server.clients.all()]) {
       const { blocked } = client;
       if (blocked?.kind !== 'keys') continue;
@@ -81,7 +81,7 @@ export class RestoreGate implements Gate {
       since: '7.2.0',
       group: 'server',
       arity: -2,
-      // Whoever may send RESTORE and FLUSHALL may send this.
+      // Any user who may send RESTORE and FLUSHALL may send this command.
       flags: ['write', 'noscript', 'no_multi', 'skip_slowlog'],
       categories: ['keyspace', 'dangerous'],
       handler: (client, request) => this.execute(client, request),
@@ -111,9 +111,9 @@ export class RestoreGate implements Gate {
 }
 
 function needsKeys(mark: TargetMark, client: Client, command: Command, request: Request): boolean {
-  // The keys of a moved slot would leave their mark behind.
+  // Slot moves are refused, because the moved keys would leave their restore mark behind.
   if (SLOT_MOVES.has(command.fullName)) return true;
-  // DBSIZE shows the progress, as INFO does.
+  // DBSIZE is allowed, because it shows the progress of the restore, as INFO does.
   if (command.name === 'dbsize') return false;
   const usesData = command.isWrite || command.isReadOnly;
   if (usesData && isWholeDataset(mark)) return true;

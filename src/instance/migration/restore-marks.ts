@@ -1,4 +1,7 @@
-/** The marks of incomplete restores, which `vedette restore` keeps in the record of each shard of its target. Texts are bytes. Pure. */
+/**
+ * The marks of incomplete restores, which `vedette restore` keeps in the migration record of each shard of its target. Strings are bytes.
+ * Pure.
+ */
 import * as v from 'valibot';
 import { count, parseJson, type Shaped } from '../../base/platform/json-shapes.js';
 
@@ -6,7 +9,7 @@ export const RESTORE_COMMAND = ['MIGRATION', 'RESTORE'] as const;
 
 export type RestoreScope = Shaped<typeof scope>;
 const scope = v.object({
-  /** Null for all keys. */
+  /** The glob pattern of the restored keys; null for all keys. */
   pattern: v.nullable(v.string()),
   /** The first and the last slot of each range; null for all slots. */
   slots: v.nullable(v.array(v.strictTuple([count, count]))),
@@ -17,7 +20,7 @@ const scope = v.object({
 export type TargetMark = Shaped<typeof mark>;
 const mark = v.object({
   ...scope.entries,
-  /** Random for each run of the command. */
+  /** A random id for each run of `vedette restore`. */
   id: v.string(),
   /** The backup location or the files. */
   source: v.string(),
@@ -25,7 +28,7 @@ const mark = v.object({
   content: v.string(),
   /** The branch of the dataset that a restore of all keys starts. */
   branch: v.optional(v.string()),
-  /** All shards have all keys, so other shards may be serving clients again. */
+  /** The restore is complete on all shards, so other shards may already be serving clients again. */
   isComplete: v.boolean(),
 });
 
@@ -41,7 +44,7 @@ export function isWholeDataset({ pattern, slots }: RestoreScope): boolean {
   return pattern === null && slots === null;
 }
 
-/** Whether a restore brings all keys that another one was to bring. */
+/** Whether one restore includes all keys that another one was meant to restore. */
 export function covers(scope: RestoreScope, other: RestoreScope): boolean {
   const { pattern, slots } = scope;
   const hasRange = ([first, last]: readonly [number, number]): boolean =>

@@ -1,6 +1,6 @@
 /**
- * A new full copy retains the keys of the former one under other names in the same slots. So replicas, the AOF and snapshots keep
- * them like any other keys.
+ * During a new full resynchronization, a migration's target retains the previously imported keys under other names in the same slots. So
+ * replicas, the AOF and snapshots keep them like any other keys.
  */
 import { keySlot, SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
@@ -32,7 +32,7 @@ export class Sweep {
     return this.database === this.keyspace.databases.length;
   }
 
-  /** The commands for the next keys. Unlike SCAN it includes the expired ones, which a migrating target keeps. */
+  /** The commands for the next keys of the sweep. Unlike SCAN it includes expired keys, which a migration's target keeps. */
   next(): string[][] {
     const commands: string[][] = [];
     for (let left = KEYS_PER_STEP; left > 0 && !this.isComplete;) {

@@ -1,4 +1,4 @@
-/** The server's view of a connection, for a proxy that hears nothing on it or has lost it. */
+/** Describes the state of a connection at the server, for a proxy that receives nothing on it or has lost it. */
 import type { Clients } from '../../engine/server/clients/clients.js';
 
 export function linkStateOf(clients: Clients, id: number): string {

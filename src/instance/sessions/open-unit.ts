@@ -1,8 +1,8 @@
 /**
- * The sessions that have added to the present execution unit, and the form of their marks.
+ * Tracks the sessions that have written in the current execution unit, and chooses the format of their marks.
  *
- * The clients whose commands arrive in one read of a shared link leave their short writes in the unit, one after the other. The unit
- * then costs one MULTI, one mark and one EXEC.
+ * Clients whose commands arrive in one read of a shared link put their short writes into the same unit, one after the other. Together they
+ * then cost one MULTI, one mark and one EXEC.
  */
 import type { Propagation, UnitOwner } from '../../engine/server/dispatch/propagation.js';
 import type { Recorder } from './recorder.js';
@@ -20,7 +20,7 @@ export class OpenUnit implements UnitOwner {
     private readonly mark: SharedMarkWriter,
   ) {}
 
-  /** Keeps the unit open after the input of a client. */
+  /** Keeps the execution unit open after a client's input, so that further clients can share it. */
   park(recorder: Recorder): void {
     if (recorder.isParked) return;
     recorder.isParked = true;
@@ -43,7 +43,7 @@ export class OpenUnit implements UnitOwner {
     return isMarked;
   }
 
-  /** Adds a session's replies between two places to the shared mark. Returns false if the session needs a mark of its own. */
+  /** Adds a session's replies between two positions to the shared mark. Returns false if the session needs its own mark. */
   share(session: Session, after: Place, upTo: Place): boolean {
     return this.mark.add(session, after, upTo);
   }

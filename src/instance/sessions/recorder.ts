@@ -1,11 +1,11 @@
 /**
- * Numbers the commands of a client with a session, keeps their replies, and puts a mark into each unit that they change.
+ * Numbers the commands of a client with a session, stores their replies, and adds a *mark* to each execution unit in which they write.
  *
- * A mark has the number of the unit's last write, and all replies up to it that are neither confirmed nor in an earlier mark.
- * That includes earlier reads: if they ran again after the write, they would see its effect.
+ * A mark has the number of the unit's last write, and all replies up to it that are neither confirmed nor in an earlier mark. That includes
+ * earlier reads: if they ran again after the write, they would see its effect.
  *
- * Short commands that arrive together share one unit and one mark, on a shared link also those of several clients (open-unit.ts).
- * The unit ends before any other command, and before a reply is written.
+ * Short commands that arrive together share one unit and one mark, on a shared link even those of several clients (open-unit.ts). The unit
+ * ends before any other command, and before a reply is written.
  */
 import { allocateBytes } from '../../base/resp/byte-ranges.js';
 import { NO_REQUEST, type Request } from '../../base/resp/request.js';
@@ -22,12 +22,15 @@ import { isHarmless, isRepeatable, LONGEST_HARMLESS_BYTES, mayTellSecret } from 
 import type { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 
-/** The first byte of the line that tells the proxy the count of writes. No reply begins with it. */
+/** `@`, the first byte of the line that reports the session's number of writes to the proxy. No RESP reply begins with it. */
 const WRITE_COUNT = 64;
-/** After these errors the proxy sends a command again. */
+/** The errors after which the proxy resends a command. */
 const TEMPORARY_REFUSAL = /^(?:EXECABORT .*: )?(?:NOREPLICAS|NOTLEADING|LOADING|MISCONF) /;
 
-/** A replica that has dropped a session for lack of memory can only take it again from a mark with its whole id. */
+/**
+ * A mark with the session's full id is sent this often, because a replica that has dropped a session for lack of memory can restore it only
+ * from such a mark.
+ */
 const WHOLE_MARK_INTERVAL_MS = 10_000;
 
 export interface RecorderOwner {
@@ -36,7 +39,7 @@ export interface RecorderOwner {
   readonly unit: OpenUnit;
   /** The proxy has ended the session. */
   onEnded(session: Session): void;
-  /** The replicas hold many bytes of replies. */
+  /** Called when a mark makes the replicas store many bytes of replies. */
   onLargeMark(recorder: Recorder): void;
 }
 
@@ -48,7 +51,7 @@ const enum State {
 }
 
 export class Recorder implements ClientSession {
-  /** Whether the client has left its writes in the open unit. */
+  /** Whether the client has writes in a shared execution unit that is still open. */
   isParked = false;
   private readonly unit: OpenUnit;
   private readonly server: Server;
@@ -58,22 +61,22 @@ export class Recorder implements ClientSession {
   private command: Command | undefined;
   /** Valid while the state is {@link State.Running}. */
   private request = NO_REQUEST;
-  /** Null unless the present command calls a script. */
+  /** The server's counters at the start of a script; null unless the current command calls one. */
   private scriptStart: ScriptStart | null = null;
   private secrecy: 'none' | 'repeatable' | 'secret' = 'none';
   /** The reads of the present command, if it is an EXEC. */
   private queuedReads: string[][] | null = null;
-  /** The reads that may give parts of the replies which are in no mark yet. */
+  /** The reads that could reproduce parts of the replies that are not in a mark yet (references.ts). */
   private sources: Source[] = [];
-  /** Counts from before the present command. */
+  /** The values of four counters from before the current command. */
   private outputBefore = 0;
   private dirtyBefore = 0;
   private unitLengthBefore = 0;
   private errorsBefore = 0;
-  /** The end of the last mark, and the last command that has added to a unit. */
+  /** `marked`: the end of the last mark. `changed`: the last command that has written in an execution unit. */
   private readonly marked: Place = { number: 0, position: 0 };
   private readonly changed: Place = { number: 0, position: 0 };
-  /** A unit has ended, or will end, and the client does not have its offset for WAIT yet. */
+  /** The client has written in an execution unit, and does not have that unit's replication offset for WAIT yet. */
   private hasWritten = false;
   private reportedWrites = 0;
   private wholeMarkAtMs: number;
@@ -82,7 +85,7 @@ export class Recorder implements ClientSession {
     private readonly client: Client,
     readonly session: Session,
     private readonly owner: RecorderOwner,
-    /** Null if the proxy has not asked for tags. */
+    /** Tags the replies; null if the proxy has not requested tags. */
     private readonly tagger: ReplyTagger,
   ) {
     this.server = client.server;
@@ -106,9 +109,9 @@ export class Recorder implements ClientSession {
       this.endUnit();
       this.examine(request, command);
     }
-    // While the script of another client is suspended, the unit is that client's.
+    // While another client's script is suspended, the execution unit belongs to that client.
     if (!dispatcher.isExecuting) this.unit.running = this;
-    // SESSION commands have no numbers.
+    // SESSION commands get no sequence numbers.
     this.state = isOwn ? State.Idle : State.Running;
     this.command = command;
     this.request = request;
@@ -126,7 +129,7 @@ export class Recorder implements ClientSession {
     else if (client.blocked !== null) this.state = State.Waiting;
     else if (this.state !== State.Idle) this.record(this.hasChangedDataset);
     if (propagation.length > this.unitLengthBefore) this.noteChange();
-    // The unit must end before the server writes output in the middle of a pipeline.
+    // The execution unit must end before the server writes output in the middle of a pipeline.
     const isShared =
       this.command?.isTimedInRuns === true &&
       client.reply.pendingBytes < knobs.clientEarlyFlushBytes / 2 &&
@@ -145,7 +148,7 @@ export class Recorder implements ClientSession {
     this.leaveUnit();
   }
 
-  /** The unit in which the client has left its writes has ended. */
+  /** Called when the shared execution unit with this client's writes has ended. */
   onUnitEnded(): void {
     const { client, server } = this;
     this.isParked = false;
@@ -162,10 +165,10 @@ export class Recorder implements ClientSession {
     client.reply.numberLine(WRITE_COUNT, session.writes);
   }
 
-  /** Called when the unit ends while this client's commands are executed. Returns true if it has added a mark. */
+  /** Called when the execution unit ends while this client's commands are running. Returns true if it has added a mark. */
   completeUnit(): boolean {
     const { dispatcher, propagation } = this.server;
-    // A command such as REPLICAOF ends the unit in the middle of a transaction.
+    // A command such as REPLICAOF ends the execution unit in the middle of a transaction.
     if (dispatcher.isExecuting && propagation.length > this.unitLengthBefore) {
       this.giveUpReply();
       this.noteChange();
@@ -174,7 +177,7 @@ export class Recorder implements ClientSession {
     return this.addMark();
   }
 
-  /** Returns false if all changes have their mark. */
+  /** Adds a mark for the writes since the last one. Returns false if there are none. */
   addMark(): boolean {
     const { marked, changed } = this;
     const { propagation, steadyNowMs } = this.server;
@@ -192,7 +195,10 @@ export class Recorder implements ClientSession {
     return true;
   }
 
-  /** A snapshot in the middle of a command (FLUSHALL) has changes of it, so the command counts as executed there. */
+  /**
+   * The session's state for a snapshot. A snapshot in the middle of a command (FLUSHALL) contains that command's changes, so the command is
+   * recorded as executed.
+   */
   stateForSnapshot(): string {
     const isRunning = this.state !== State.Idle && this.unit.running === this;
     return this.encoder.whole(isRunning && this.hasChangedDataset);
@@ -212,7 +218,10 @@ export class Recorder implements ClientSession {
     if (this.unit.running === this) this.unit.running = null;
   }
 
-  /** Notes what the record of a command must know from before its execution. */
+  /**
+   * Before a command runs, determines what its record needs: whether its reply may contain secrets, its queued reads, and the counters at a
+   * script's start.
+   */
   private examine(request: Request, named: Command | undefined): void {
     const { client } = this;
     const { transaction } = client;
@@ -235,7 +244,7 @@ export class Recorder implements ClientSession {
     this.sources = sources.filter(({ number }) => number > changed.number);
     const text = this.encoder.between(marked, changed);
     const record = parseRecord(text);
-    // A command that is still running may change the keys again.
+    // No references are used while a command is still running, because it may change the keys again.
     if (record?.kind !== 'state' || this.server.dispatcher.isExecuting) return text;
     return withEntries(record, (entries) => this.owner.references.shorten(entries, record.first, sources));
   }
@@ -253,7 +262,7 @@ export class Recorder implements ClientSession {
     return this.server.keyspace.dirty !== this.dirtyBefore && this.command?.isReadOnly === false;
   }
 
-  /** Takes SESSION CONFIRM and SESSION END. They have no reply, and work inside a transaction. */
+  /** Handles SESSION CONFIRM and SESSION END. They have no reply, and work inside a transaction. */
   private takeNotice(request: Request): boolean {
     if (request.count === 3 && request.isWord(1, 'confirm')) {
       const number = request.safeInteger(2);
@@ -268,7 +277,7 @@ export class Recorder implements ClientSession {
     return true;
   }
 
-  /** Records the reply of a wait that has ended without another execution, for example by its timeout. */
+  /** Records the reply of a blocked command that has ended without being executed again, for example by its timeout. */
   private endWait(): void {
     if (this.state === State.Waiting && this.client.blocked === null) this.record(false);
   }
@@ -277,7 +286,7 @@ export class Recorder implements ClientSession {
     const { client, session, table } = this;
     const { reply } = client;
     let length = client.totalBytesOut + client.heldBytes + reply.pendingBytes - this.outputBefore;
-    // Output that was written during a wait consists of messages.
+    // Output that was written while the client was blocked consists of pub/sub messages, and is not part of the reply.
     if (this.state === State.Waiting && !client.mayHaveHalfReply)
       length = Math.min(length, reply.pendingBytes);
     if (reply.errorCount !== this.errorsBefore) length += this.noteError(length);
@@ -299,7 +308,7 @@ export class Recorder implements ClientSession {
     }
   }
 
-  /** Returns the bytes by which the reply has grown. */
+  /** Handles an error after which the proxy resends the command. Returns the number of bytes by which the reply has grown. */
   private noteError(length: number): number {
     const { client, scriptStart } = this;
     const { lastError, pendingBytes } = client.reply;
@@ -308,7 +317,7 @@ export class Recorder implements ClientSession {
     if (this.queuedReads !== null && !lastError.startsWith('EXECABORT ')) return 0;
     const isWholeReply = length === `-${lastError}\r\n`.length && length <= pendingBytes;
     if (scriptStart !== null && !(isWholeReply && wasRefused(client, scriptStart))) return 0;
-    // Later commands of the pipeline must not overtake a command that is sent again.
+    // Closes the connection, because later commands of the pipeline must not overtake a command that the proxy resends.
     client.closeAfterReply = true;
     return scriptStart === null ? 0 : markRefusal(client, scriptStart);
   }
@@ -334,7 +343,7 @@ export class Recorder implements ClientSession {
     else session.replies.restartAt(session.replies.last + 2);
   }
 
-  /** The commands up to the last recorded one need a mark in the present unit. */
+  /** Records that the commands up to the last recorded one need a mark in the current execution unit. */
   private noteChange(): void {
     const { changed } = this;
     const { propagation } = this.server;
@@ -343,7 +352,7 @@ export class Recorder implements ClientSession {
     changed.position = replies.endPosition;
     this.hasWritten = true;
     this.unit.running = this;
-    // A suspended script goes on adding to the unit.
+    // A suspended script keeps adding to the execution unit.
     if (this.state === State.Idle) this.unitLengthBefore = propagation.length;
   }
 }

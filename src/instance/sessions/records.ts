@@ -1,10 +1,10 @@
 /**
- * Records about sessions, which travel with the dataset: in the replication stream, in the log and in snapshots.
+ * Session records, which travel with the dataset: in the replication stream, in the AOF and in snapshots.
  *
- * - `session <id> <user> <writes> <first unconfirmed> <first> <last> <entries>`: the commands up to `last` have run, and those
- *   from `first` on had these replies (reply-log.ts). Such a record in the unit of a write is its mark.
- * - `session  <bytes>`: the marks of several sessions in few bytes (shared-mark.ts).
- * - `session ended <id> <id> ...`: nobody will ask for these sessions.
+ * - `session <id> <user> <writes> <first unconfirmed> <first> <last> <entries>`: the commands up to `last` have run, and those from `first`
+ *   on had these replies (reply-log.ts). Such a record in the execution unit of a write is that write's *mark*.
+ * - `session  <bytes>`: the marks of several sessions in a compact form (shared-mark.ts).
+ * - `session ended <id> <id> ...`: no proxy will resume these sessions.
  *
  * A record is sent as a capability of REPLCONF, because Redis silently ignores capabilities that it does not know.
  */
@@ -17,7 +17,10 @@ import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/prop
 import { endOfEntryIn, endOfPrefixed, hasPlaceholderAt } from './reply-log.js';
 import type { Session } from './session.js';
 
-/** How far a session has got. The entries are a range of the bytes that were read, because a replica gets this with each write. */
+/**
+ * The progress of a session according to a record. The entries are a range of the input buffer, and not a copy, because a replica parses a
+ * record for each write.
+ */
 export interface Progress {
   readonly bytes: Buffer;
   readonly writes: number;
@@ -31,16 +34,16 @@ export interface Progress {
 export interface SessionState extends Progress {
   readonly kind: 'state';
   readonly idStart: number;
-  /** The name of the user follows after a space. */
+  /** The end of the session id. The user name follows after a space. */
   readonly idEnd: number;
   readonly userEnd: number;
-  /** An entry stands for a reply that it does not contain. */
+  /** Whether any entry is a placeholder for a reply that it does not contain. */
   readonly hasPlaceholders: boolean;
 }
 
 export type SessionRecord = SessionState | { readonly kind: 'ended'; readonly ids: readonly string[] };
 
-/** A place in a session's replies: after the entry of a command. */
+/** A position in a session's reply log, just after the entry of a command. */
 export interface Place {
   number: number;
   position: number;
@@ -50,14 +53,14 @@ const ENDED = `${SESSION_RECORD_PREFIX}ended `;
 const SPACE = 32;
 const ZERO = 48;
 const MOST_DIGITS = 15;
-/** Four numbers with their spaces. */
+/** The maximum size of a record's four numbers with their spaces. */
 const NUMBERS_BYTES = 4 * 17;
 const SCRATCH = allocateBytes(16 * 1024);
 
-/** The four numbers of the state that is being read. */
+/** Scratch space for the four numbers of the record that is being parsed. */
 const numbers = [0, 0, 0, 0];
 
-/** Null for a record that is damaged, or of a kind that this version does not know. */
+/** Parses a session record. Returns null if it is corrupt, or of a kind that this release does not know. */
 export function readRecord(bytes: Buffer, start: number, end: number): SessionRecord | null {
   if (beginsWith(bytes, start, end, ENDED))
     return { kind: 'ended', ids: bytes.latin1Slice(start + ENDED.length, end).split(' ') };
@@ -140,7 +143,7 @@ export function propagateRecord(propagation: Propagation, record: string): void 
   propagation.add(NO_DATABASE, recordCommand(record));
 }
 
-/** Writes the command of {@link recordCommand} for a record of two parts. */
+/** Writes the command of {@link recordCommand} for a record that is given as a head and a payload. */
 export function writeRecord(writer: CommandWriter, head: string, rest: Payload): CommandWriter {
   return writer.begin(3).text('REPLCONF').text('CAPA').prefixed(head, rest);
 }
@@ -154,14 +157,14 @@ export class StateEncoder {
     this.head = withView(Buffer.from(`${SESSION_RECORD_PREFIX}${session.id} ${session.userName} `, 'latin1'));
   }
 
-  /** Adds a state with the replies between two places to the present execution unit. */
+  /** Adds a state record with the replies between two positions to the current execution unit. */
   propagate(propagation: Propagation, after: Place, upTo: Place): void {
     const length = this.encode(after, upTo);
     propagation.begin(NO_DATABASE, 3)?.text('REPLCONF').text('CAPA').bytes(this.bytes, 0, length);
     this.bytes = SCRATCH;
   }
 
-  /** The state with the replies between two places, as text. */
+  /** The state record with the replies between two positions, as text. */
   between(after: Place, upTo: Place): string {
     const length = this.encode(after, upTo);
     const text = this.bytes.latin1Slice(0, length);
@@ -169,7 +172,10 @@ export class StateEncoder {
     return text;
   }
 
-  /** The state with all replies. @param countsRunning the running command counts as executed, without a reply */
+  /**
+   * The state record with all replies.
+   * @param includesRunningCommand record the running command as executed, without a reply
+   */
   whole(countsRunning = false): string {
     const { last, endPosition } = this.session.replies;
     const upTo = { number: last + Number(countsRunning), position: endPosition };
@@ -199,7 +205,7 @@ export class StateEncoder {
   }
 }
 
-/** The value of a snapshot's field. */
+/** Joins session records into the value of one snapshot field. */
 export function joinRecords(records: readonly string[]): string {
   return records.map((record) => `${record.length}:${record}`).join('');
 }

@@ -17,7 +17,7 @@ import { mapEntries } from './reply-log.js';
 
 const MOST_READS_PER_COMMAND = 16;
 const LONGEST_READ_BYTES = 4096;
-/** At most this much surrounds a value in a reply. */
+/** The maximum RESP framing around a value in a reply. */
 const BULK_FRAME_BYTES = 16;
 const LF = 10;
 const START = '?[';
@@ -28,7 +28,7 @@ const READS: ReadonlySet<string> = new Set(
    zrange zrevrange zrangebyscore zrevrangebyscore xrange xrevrange`.split(/\s+/),
 );
 
-/** A read that may give a part of a command's reply. */
+/** A read that may reproduce a part of a command's reply. */
 export interface Source {
   /** The number of the command. */
   readonly number: number;
@@ -40,7 +40,7 @@ export interface Source {
 type Reference = [database: number, protocol: ProtocolVersion, checksum: number, ...words: string[]];
 
 /**
- * Adds the reads that may give parts of a command's reply.
+ * Adds the reads that may reproduce parts of a command's reply.
  * @param caller given if the command has already run
  */
 export function collectReads(command: Command, request: Request, reads: string[][], caller?: Client): void {
@@ -57,7 +57,10 @@ export function collectReads(command: Command, request: Request, reads: string[]
   }
 }
 
-/** The scripts of job queues declare a dozen keys of other types, and trying a read of each would cost as much as the script. */
+/**
+ * Filters a script's keys, because the scripts of job queues declare a dozen keys of other types, and trying a read of each would cost as
+ * much as the script.
+ */
 function isLongString({ database, server }: Client, request: Request, index: number): boolean {
   const entry = database.at(request, index);
   return (
@@ -92,7 +95,7 @@ export class References {
     });
   }
 
-  /** A reply that cannot be made again becomes a missing one. */
+  /** Resolves the references in a record's entries. A reply that cannot be reproduced is recorded as missing. */
   expand(entries: string): string {
     return mapEntries(entries, (reply) => {
       if (!reply.startsWith(START)) return reply;
@@ -106,12 +109,12 @@ export class References {
     return part !== null && checksumOf(part) === checksum ? part : null;
   }
 
-  /** A script may have read only a small part of its key. */
+  /** Checks the length before reading a value, because a script may have returned only a small part of its key. */
   private isLongerThan(bytes: number, database: number, words: readonly string[]): boolean {
     return words[0] === 'get' && !(Number(this.read(database, 2, ['strlen', words[1]])?.slice(1)) <= bytes);
   }
 
-  /** Executes a read that nothing notices: no statistics, no events, and no expiry. */
+  /** Executes a read without side effects: no statistics, no keyspace events, and no expiry. */
   private read(databaseIndex: number, protocol: ProtocolVersion, words: readonly string[]): string | null {
     const { server } = this;
     const { keyspace } = server;
@@ -138,7 +141,7 @@ export class References {
   }
 }
 
-/** Null for an entry that is damaged. */
+/** Returns null for a corrupt entry. */
 function parseParts(entry: string): (string | Reference)[] | null {
   let parts: unknown;
   try {
@@ -157,7 +160,10 @@ function isPart(part: unknown): part is string | Reference {
   return hasNumbers && words.length > 0 && words.every((word) => typeof word === 'string');
 }
 
-/** The sum of the hashes of the lines, because each server has its own order of the members of a set or hash. */
+/**
+ * A checksum that sums the hashes of the lines, so that it ignores their order, because each server orders the members of a set or hash
+ * differently.
+ */
 function checksumOf(text: string): number {
   let sum = 0;
   let hash = 0;

@@ -16,15 +16,15 @@ const ZERO = 48;
 const PLACEHOLDER = 63;
 const REPEATABLE_ENTRY = withView(Buffer.from('1:?', 'latin1'));
 const SMALLEST_BYTES = 256;
-/** A larger buffer is freed when the log becomes empty. */
+/** A buffer larger than this is freed when the reply log becomes empty. */
 const LARGEST_IDLE_BYTES = 32 * 1024;
-/** The most bytes that an entry has in front of its reply. */
+/** The maximum size of an entry's header, in front of its reply. */
 export const ENTRY_HEADER_BYTES = 11 + TAG_BYTES;
 
 /** The memory of all sessions of a server. */
 export interface MemoryAccount {
   usedBytes: number;
-  /** The large buffer that was freed last. The next large reply takes it, because new memory costs more than the copy. */
+  /** The large buffer that was freed last. The next large reply reuses it, because allocating memory costs more than the copy. */
   spare: Buffer;
 }
 
@@ -76,7 +76,7 @@ export class ReplyLog {
     this.last++;
   }
 
-  /** Stands for the reply of a command that a proxy can send again at any time. */
+  /** Appends a placeholder for the reply of a command that a proxy can safely resend at any time. */
   appendRepeatable(): void {
     this.appendEntries(this.last + 1, this.last + 1, REPEATABLE_ENTRY, 0, REPEATABLE_ENTRY.length);
   }
@@ -91,7 +91,7 @@ export class ReplyLog {
     this.last = last;
   }
 
-  /** Drops the entries before that of a command. */
+  /** Drops the entries of all commands before this sequence number. */
   dropBefore(number: number): void {
     if (number > this.last) {
       this.restartAt(this.last + 1);
@@ -101,7 +101,7 @@ export class ReplyLog {
     }
   }
 
-  /** Drops all entries. The next one belongs to this command. */
+  /** Drops all entries. The next entry gets this sequence number. */
   restartAt(number: number): void {
     this.base += this.end;
     this.start = this.end = 0;
@@ -117,7 +117,7 @@ export class ReplyLog {
     this.useBuffer(NO_BYTES);
   }
 
-  /** Frees the memory that earlier replies have left. */
+  /** Shrinks a buffer that earlier replies have left too large. */
   trim(): void {
     const { buffer, start, end, sizeBytes } = this;
     if (this.capacity <= 2 * (sizeBytes + SMALLEST_BYTES)) return;
@@ -154,7 +154,7 @@ export class ReplyLog {
   private reserve(bytes: number): void {
     if (this.end + bytes <= this.capacity) return;
     const { buffer, start, end, sizeBytes } = this;
-    // Moving the entries is worth its time only if it frees much of the buffer.
+    // Grows the buffer unless compacting it frees a large part, because only then is moving the entries worth the time.
     if (2 * sizeBytes + bytes > this.capacity) this.useBuffer(this.bufferFor(2 * sizeBytes + bytes));
     this.moveToStart(buffer, start, end);
   }
@@ -180,7 +180,7 @@ export class ReplyLog {
   }
 }
 
-/** The index after the entry that begins at `from`; -1 if no whole entry lies between there and `end`. */
+/** The index after the entry that begins at `from`; -1 if no complete entry lies between there and `end`. */
 export function endOfEntryIn(bytes: Buffer, from: number, end: number): number {
   if (bytes[from] === MISSING) return from + 1;
   let length = 0;
@@ -197,7 +197,7 @@ export function hasPlaceholderAt(bytes: Buffer, from: number, end: number): bool
   return at + 1 < end && bytes[at + 1] === PLACEHOLDER;
 }
 
-/** Replaces the replies in a sequence of whole entries. Null makes a reply a missing one. */
+/** Maps the replies in a sequence of complete entries. Returning null records a reply as missing. */
 export function mapEntries(text: string, change: (reply: string, index: number) => string | null): string {
   let result = '';
   for (let at = 0, index = 0; at < text.length; index++) {

@@ -1,8 +1,8 @@
 /**
- * Tags the replies of a session (base/resp/reply-tags.ts).
+ * Tags the replies of a session, so that the proxy can verify which command each one belongs to (base/resp/reply-tags.ts).
  *
- * A tag on every reply would slow pipelines down. So replies are tagged wherever the two ends could get out of step: at the start of
- * each batch of input, and at and after the commands that a proxy sends itself or that may have several replies.
+ * A tag on every reply would slow pipelines down. So replies are tagged wherever the two ends could get out of step: at the start of each
+ * batch of input, and at and after the commands that a proxy sends itself or that may have several replies.
  */
 import { allocateBytes } from '../../base/resp/byte-ranges.js';
 import { NO_TAG, TAG_BYTES, tagOf, writeTag } from '../../base/resp/reply-tags.js';
@@ -32,7 +32,7 @@ export class ReplyTagger {
     this.tag = this.isDue || isBoundary ? tagOf(sequenceNumber, lengthBytes) : NO_TAG;
     this.isDue = isBoundary;
     if (this.tag === NO_TAG) return;
-    // Otherwise the pending tag would look like the rest of an earlier reply, and hold back the notices about stalls.
+    // Updates the flag first, because the pending tag would look like the remainder of an earlier reply, and hold back stall notices.
     if (client.mayHaveHalfReply) client.mayHaveHalfReply = client.reply.pendingBytes + client.heldBytes > 0;
     client.reply.encodedBulks(LINE, 0, writeTag(LINE, 0, this.tag));
     client.plainReplyBytes += TAG_BYTES;

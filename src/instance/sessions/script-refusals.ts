@@ -1,11 +1,11 @@
 /**
- * Tells a refusal of a script from an error of the script itself. The text cannot: a script may publish before its first write is
- * refused, and may return any text.
+ * Distinguishes the server's refusal of a script from an error of the script itself. The error text is not enough, because a script may
+ * publish before its first write is refused, and may return any text.
  */
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The counts before a script runs. */
+/** The server's counters from before a script runs. */
 export interface ScriptStart {
   readonly effects: number;
   readonly refusals: number;
@@ -21,7 +21,7 @@ export function wasRefused({ server }: Client, start: ScriptStart): boolean {
   return server.gates.refusalCount !== start.refusals && countEffects(server) === start.effects;
 }
 
-/** Turns the error at the end of the output into a bulk error, which no script can make. Returns the added bytes. */
+/** Turns the error at the end of the output into a bulk error, which no script can produce. Returns the number of added bytes. */
 export function markRefusal(client: Client, start: ScriptStart): number {
   const { reply } = client;
   const { lastError, pendingBytes } = reply;

@@ -1,4 +1,4 @@
-/** The replies that a session never keeps, because its records reach replicas, logs and snapshots. */
+/** Identifies the replies that may contain secrets. A session never stores them, because its records reach replicas, AOFs and snapshots. */
 import type { Command } from '../../engine/server/dispatch/command.js';
 
 /** These commands change nothing, and their replies do not depend on the dataset. A proxy can send them again. */
@@ -9,7 +9,7 @@ const REPEATABLE: ReadonlySet<string> = new Set([
   'commandlog|get',
   ...['cat', 'dryrun', 'genpass', 'getuser', 'list', 'users', 'whoami'].map((name) => `acl|${name}`),
 ]);
-/** A status or a number. */
+/** A status or an integer reply, which cannot contain a secret. */
 const HARMLESS_REPLY = /^(?:\+[A-Za-z ]+|:-?\d+)\r\n$/;
 export const LONGEST_HARMLESS_BYTES = 64;
 

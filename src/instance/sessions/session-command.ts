@@ -56,7 +56,7 @@ const NOAUTH = 'NOAUTH Authentication required.';
 const WRONG_NODE = 'WRONGNODE This is not the node that the proxy expects';
 const ADDRESS = /^[\w.:%[\]-]{1,64}$/;
 const MARK = /^\w{1,64}$/;
-/** The count stays a small integer for V8. */
+/** The limit keeps the count of suspect commands a small integer for V8. */
 const MOST_SUSPECTS = 2 ** 30 - 1;
 /** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
 const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'];
@@ -72,7 +72,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
       ['may_replicate'],
       (client) => open(sessions, client),
     ),
-    // With `may_replicate` the answer waits for the replicas of a durable group, and for the end of a hand-over.
+    // With `may_replicate` the reply waits for the replicas of a durable group, and for the end of a switchover.
     subcommand('resume', 'Stops a session and tells its outcome.', 4, ['may_replicate'], (client, request) =>
       resume(sessions, client, request),
     ),
@@ -148,7 +148,7 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
   };
 }
 
-/** Keeps the command out of the count of applications' commands. */
+/** Wraps a handler so that the command is not counted as an application's command. */
 function asProxyCommand(sessions: Sessions, spec: CommandSpec): CommandSpec {
   return {
     ...spec,
@@ -193,7 +193,7 @@ function open(sessions: Sessions, client: Client): void {
   if (token === null) return reply.error("OOM No room for a session within 'session-max-memory'.");
   reply.arrayHeader(2);
   reply.bulk(formatToken(token));
-  // The proxy needs the id for CLIENT UNBLOCK, and a later command that asks for it would get a number.
+  // The proxy needs the connection's id for CLIENT UNBLOCK, and a later CLIENT ID would get a sequence number.
   reply.integer(client.id);
 }
 
@@ -245,14 +245,14 @@ function join(client: Client, request: Request): void {
   else reply.error('ERR No such link');
 }
 
-/** It needs no right, because only the proxy knows the name. */
+/** SESSION UNSHARE needs no ACL permission, because only the proxy knows the link's name. */
 function unshare({ server, reply, needsAuthentication }: Client, request: Request): void {
   if (needsAuthentication) return reply.error(NOAUTH);
   reply.ok();
   server.sharedLinks.unshare(request.text(2));
 }
 
-/** It needs no login, because it comes before the client's own and changes only this connection. */
+/** SESSION WATCH needs no login, because it precedes the client's own login, and changes only this connection. */
 function watch(client: Client, request: Request): void {
   const address = request.text(2);
   const suspects = request.safeInteger(3);
@@ -266,7 +266,7 @@ function watch(client: Client, request: Request): void {
   client.reply.ok();
 }
 
-/** Like WATCH it needs no login. */
+/** Like WATCH, SESSION FENCE needs no login. */
 function fence(client: Client, request: Request): void {
   const mark = request.text(2);
   if (!MARK.test(mark)) return client.reply.error('ERR syntax error');
@@ -275,7 +275,7 @@ function fence(client: Client, request: Request): void {
   client.reply.ok();
 }
 
-/** Like WATCH it needs no login. */
+/** Like WATCH, SESSION LISTEN needs no login. */
 function listen(client: Client, request: Request): void {
   const isPaused = request.count === 3 && request.isWord(2, 'paused');
   if (request.count > 2 && !isPaused) return client.reply.error('ERR syntax error');
@@ -283,7 +283,7 @@ function listen(client: Client, request: Request): void {
   client.reply.ok();
 }
 
-/** It needs no right, because only the proxy knows the mark of its connections. */
+/** SESSION CHECKPOINT needs no ACL permission, because only the proxy knows the fence mark of its connections. */
 function checkpoint(client: Client, request: Request): void {
   const { server, reply } = client;
   const subscriber = server.clients.find(request.safeInteger(2));

@@ -1,8 +1,8 @@
 /**
- * The sessions of a dataset, and the limits of their memory.
+ * The sessions of a dataset, and their memory limits.
  *
- * It is always safe to forget a session or a reply, because the proxy then reports an unknown outcome. It is never safe to keep
- * a session whose last number is behind the dataset.
+ * It is always safe to forget a session or a reply, because the proxy then reports an unknown outcome. It is never safe to keep a session
+ * whose last command number is behind the dataset.
  */
 import type { ConfigValues } from '../../base/config/directives/index.js';
 import { NO_BYTES, viewOf } from '../../base/resp/byte-ranges.js';
@@ -13,7 +13,7 @@ import { handleOf } from './token.js';
 
 /** The memory of a session without its replies. */
 const SESSION_BYTES = 400;
-/** A power of two. */
+/** The size of the cache of recent sessions. It must be a power of two. */
 const RECENT_SESSIONS = 4096;
 
 type Limits = Pick<ConfigValues, 'session-max-reply-bytes' | 'session-max-memory'>;
@@ -24,9 +24,11 @@ export class SessionTable implements MemoryAccount {
   /** Replies that were not kept because of a limit. */
   droppedReplies = 0;
   private readonly byId = new Map<string, Session>();
-  /** Of two sessions with one handle this has the later one. The earlier one has ended, or belongs to a former master. */
+  /**
+   * The sessions by handle. If two share a handle, the later one wins, because the earlier one has ended, or belongs to a former master.
+   */
   private readonly byHandle = new Map<number, Session>();
-  /** Finds the session of a state without a string. Sessions that share a place replace each other. */
+  /** A direct-mapped cache that finds a record's session without creating a string. Sessions with the same index evict each other. */
   private recent: (Session | null)[] | null = null;
   /** The sessions without a connection, the oldest first. */
   private readonly detached = new Set<Session>();
@@ -84,7 +86,7 @@ export class SessionTable implements MemoryAccount {
     this.usedBytes -= SESSION_BYTES;
   }
 
-  /** Frees the spare buffer, and the memory that sessions have kept for later replies when more than half of the limit is used. */
+  /** Frees the spare buffer. When more than half of the memory limit is used, it also shrinks the sessions' reply buffers. */
   trim(): void {
     this.spare = NO_BYTES;
     if (2 * this.usedBytes <= this.limits['session-max-memory']) return;
@@ -100,7 +102,7 @@ export class SessionTable implements MemoryAccount {
     );
   }
 
-  /** Takes a state from the master's stream or from a file. */
+  /** Applies a state record from the replication stream or from a file. */
   apply(state: SessionState, nowMs: number): void {
     const session = this.sessionOf(state, nowMs);
     if (session !== null) this.advance(session, state);
@@ -108,7 +110,7 @@ export class SessionTable implements MemoryAccount {
 
   advance(session: Session, state: Progress): void {
     const { replies } = session;
-    // DEBUG LOADAOF repeats the records of sessions that this server knows better.
+    // Ignores outdated records, because DEBUG LOADAOF replays those of sessions whose newer state this server has.
     if (session.client !== null || state.last < replies.last) return;
     session.writes = state.writes;
     replies.dropBefore(state.firstUnconfirmed);
@@ -120,17 +122,17 @@ export class SessionTable implements MemoryAccount {
     }
   }
 
-  /** Adds the session if it is new. Null if there is no room for it. */
+  /** The session of a record, which is added if it is new. Null if there is no memory for it. */
   private sessionOf({ bytes, idStart, idEnd, userEnd }: SessionState, nowMs: number): Session | null {
     const recent = (this.recent ??= new Array<Session | null>(RECENT_SESSIONS).fill(null));
-    // An id is random from its first digit on.
+    // The first bytes of an id suffice as a hash, because they are random.
     const place = (Math.imul(viewOf(bytes).getInt32(idStart), 0x9e3779b1) >>> 16) & (RECENT_SESSIONS - 1);
     const known = recent[place];
     if (known !== null && hasId(known, bytes, idStart, idEnd)) return known;
     const id = bytes.latin1Slice(idStart, idEnd);
     let session = this.byId.get(id);
     if (session === undefined) {
-      // The shared marks of this session must not go to an earlier one.
+      // Frees the handle first, so that this session's shared marks are not applied to an earlier session with the same handle.
       this.byHandle.delete(handleOf(id));
       if (this.isFull) return null;
       session = this.add(id, bytes.latin1Slice(idEnd + 1, userEnd));

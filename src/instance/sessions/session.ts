@@ -12,10 +12,10 @@ export class Session {
   client: Client | null = null;
   /** Since when the session has had no connection, by the steady clock. */
   detachedAtMs = 0;
-  /** Where the table may have it among the recent sessions. */
+  /** The session's index in the table's cache of recent sessions. */
   recentPlace = 0;
 
-  /** Names the session in a shared mark. */
+  /** The short id that identifies the session in a shared mark. */
   readonly handle: number;
 
   constructor(

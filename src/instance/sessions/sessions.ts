@@ -1,8 +1,22 @@
 /**
- * The sessions of a data server: composes the parts of this folder and registers them with the server.
+ * Sessions: the server's half of the guarantee that a proxy executes each command exactly once. This class composes the components of this
+ * directory, and registers them with the server.
  *
- * A session runs on one connection to one master. Every server that has its writes knows its state. When the connection has
- * broken, the proxy asks the present master for that state, and continues in a new session.
+ * When a proxy's connection breaks, the proxy cannot know which commands in flight have run. Resending a write could apply it twice, and
+ * the master that knew may be dead. So the answer has to be replicated with the data.
+ *
+ * The invariant is that a server's state of a session may be forgotten, but is never older than its dataset. A forgotten session only makes
+ * the proxy report an unknown outcome.
+ *
+ * 1. The proxy opens a session on one connection to one master, and keeps each command until its reply arrives (proxy/links/). Both ends
+ *    number the commands in order.
+ * 2. The master stores each reply until the proxy confirms it (recorder.ts, reply-log.ts).
+ * 3. Each execution unit with a write ends with a *mark*: a record of the session's last command number and its replies, inside the same
+ *    MULTI and EXEC (records.ts). Marks travel in the replication stream, the AOF and snapshots, so every server that has a write also has
+ *    its mark.
+ * 4. After a broken connection the proxy sends SESSION RESUME to the current master. That closes the old connection, so that no late
+ *    command can run, and returns the last executed number and the stored replies.
+ * 5. The proxy resends the later commands in a new session, so two histories never give different commands the same number.
  */
 import { recordCommand } from '../../replication/stream-records.js';
 import { NO_BYTES } from '../../base/resp/byte-ranges.js';
@@ -52,12 +66,12 @@ export class Sessions implements RecorderOwner {
   readonly messages: MessageKeeper;
   /** The connections that have named the supported version of sessions. */
   readonly versionedClients = new WeakSet<Client>();
-  /** The sessions of which the replicas hold many bytes of replies. */
+  /** The sessions for which the replicas store many bytes of replies. */
   private readonly largeRecorders = new Set<Recorder>();
   private readonly recorders = new Map<Client, Recorder>();
   /** Sessions that this master has dropped, and that its replicas still have: their ids by their handles. */
   private readonly ended = new Map<number, string>();
-  /** A snapshot is being loaded, or its sessions have not been taken. */
+  /** Whether a snapshot is being loaded, or its sessions have not been adopted yet. */
   private awaitsSnapshot = true;
   private masterSinceMs = 0;
   private readonly counts = { opened: 0, resumed: 0, unknown: 0, expired: 0, evicted: 0 };
@@ -79,7 +93,7 @@ export class Sessions implements RecorderOwner {
     replication.onSessionRecord = (request, isLive) => {
       this.takeLoaded();
       this.read(request.buffer, request.startOf(2), request.endOf(2));
-      // The log of a replica needs the record, too.
+      // The AOF of a replica needs the session record too.
       if (isLive) server.propagation.addRequest(NO_DATABASE, request);
     };
     replication.datasetListeners.push((event) => (event === 'given-up' ? this.discard() : this.takeLoaded()));
@@ -95,7 +109,7 @@ export class Sessions implements RecorderOwner {
     this.largeRecorders.add(recorder);
   }
 
-  /** Returns null if the limit of memory leaves no room. */
+  /** Opens a session for a client. Returns null if `session-max-memory` leaves no room. */
   open(client: Client): Token | null {
     const { server, table } = this;
     const { identity, offset } = this.replication.history;
@@ -112,7 +126,7 @@ export class Sessions implements RecorderOwner {
     return { id: session.id, replid: identity.replid, offset };
   }
 
-  /** Returns null if the outcome is not known. */
+  /** Closes a session's connection, and returns the outcome of its commands; null if that is unknown. */
   resume(client: Client, token: Token, received: number): Outcome | null {
     const session = this.findOwn(client, token);
     if (session === undefined && !hasPartedBefore(this.replication.history.identity, token)) {
@@ -133,7 +147,10 @@ export class Sessions implements RecorderOwner {
     if (session?.client === null) this.end(session);
   }
 
-  /** The connections of a former master are closed, because its stream can carry no marks. Their proxies resume elsewhere. */
+  /**
+   * Closes the session connections of a former master, because its replication stream can no longer carry marks. Their proxies resume at
+   * the new master.
+   */
   roleChanged(): void {
     this.masterSinceMs = this.server.steadyNowMs;
     this.messages.roleChanged();
@@ -149,7 +166,10 @@ export class Sessions implements RecorderOwner {
     client.session = new SpentSession(client);
   }
 
-  /** The replicas still have the sessions that have just ended. */
+  /**
+   * A new session id with an unused handle. The handles of sessions that have just ended are avoided too, because the replicas still have
+   * them.
+   */
   private newId(): string {
     const id = this.server.platform.random.hex(ID_LENGTH);
     const handle = handleOf(id);
@@ -163,7 +183,7 @@ export class Sessions implements RecorderOwner {
     return session?.userName === user.name ? session : undefined;
   }
 
-  /** The client keeps its recorder, because it may have been closed in the middle of a command. */
+  /** Detaches a client's session. The client keeps its recorder, because it may have been closed in the middle of a command. */
   private detach(client: Client): void {
     const recorder = this.recorders.get(client);
     if (recorder === undefined) return;
@@ -189,7 +209,7 @@ export class Sessions implements RecorderOwner {
     this.table.trim();
     this.evict();
     if (server.role === 'master') this.expire();
-    // During a pause a replica may be taking over, and must reach the end of the stream.
+    // Nothing is propagated during a pause, because a replica may be taking over, and must reach the end of the replication stream.
     if (server.role !== 'master' || server.pause.isActive) return;
     const records = this.confirmedStates();
     if (this.ended.size > 0) records.push(endedRecord([...this.ended.values()]));
@@ -199,7 +219,7 @@ export class Sessions implements RecorderOwner {
     server.dispatcher.endUnit(true);
   }
 
-  /** The states that let replicas drop large replies which a proxy has confirmed. */
+  /** The state records that let replicas drop large replies which a proxy has confirmed. */
   private confirmedStates(): string[] {
     const states: string[] = [];
     for (const recorder of this.largeRecorders) {
@@ -242,7 +262,7 @@ export class Sessions implements RecorderOwner {
     else if (!applySharedMark(this.table, bytes, start, end)) this.apply(null);
   }
 
-  /** Replaces the references of a record. The dataset must be that of the moment when the record was made. */
+  /** Resolves the references in a record. The dataset must be in the same state as when the record was made. */
   private expanded(record: SessionRecord | null): SessionRecord | null {
     if (record?.kind !== 'state' || !record.hasPlaceholders) return record;
     return parseRecord(withEntries(record, (entries) => this.references.expand(entries)));
@@ -251,7 +271,7 @@ export class Sessions implements RecorderOwner {
   private apply(record: SessionRecord | null): void {
     const { table } = this;
     if (record === null) {
-      // The record may be the mark of a write, so no session is known to be complete.
+      // An unreadable record may be the mark of a write, so any session could now be older than the dataset.
       if (table.detachedCount > 0)
         this.server.log.warning('Dropping the sessions of proxies: a record is not readable.');
       this.dropDetached();
@@ -263,7 +283,7 @@ export class Sessions implements RecorderOwner {
     }
   }
 
-  /** Takes the sessions of the snapshot that was loaded last. */
+  /** Adopts the sessions of the snapshot that was loaded last. */
   private takeLoaded(): void {
     const { loadedFields } = this.server.keyspace;
     if (!this.awaitsSnapshot) return;
@@ -273,7 +293,7 @@ export class Sessions implements RecorderOwner {
     loadedFields.delete(SESSIONS_FIELD);
   }
 
-  /** The dataset is about to be replaced. */
+  /** Drops all sessions, because the dataset is about to be replaced. */
   private discard(): void {
     // A client of the former master may still be reading its last reply.
     for (const client of [...this.recorders.keys()]) client.close();

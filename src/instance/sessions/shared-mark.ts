@@ -29,7 +29,7 @@ export class SharedMarkWriter {
     this.length = writeLatin1(this.bytes, 0, PREFIX);
   }
 
-  /** Adds the replies between two places. Returns false if there is no room for them. */
+  /** Adds a session's replies between two positions. Returns false if there is no room for them. */
   add({ handle, replies, writes }: Session, after: Place, upTo: Place): boolean {
     const { bytes } = this;
     const end = upTo.number + 1;
@@ -70,7 +70,7 @@ export function isSharedMark(bytes: Buffer, start: number, end: number): boolean
   return beginsWith(bytes, start, end, PREFIX);
 }
 
-/** The five numbers and the progress of the session that is being read. */
+/** Scratch space for the five numbers and the progress of the session that is being parsed. */
 const numbers = [0, 0, 0, 0, 0];
 const progress: { -readonly [Key in keyof Progress]: Progress[Key] } = {
   bytes: OK_ENTRY,
@@ -82,7 +82,7 @@ const progress: { -readonly [Key in keyof Progress]: Progress[Key] } = {
   end: 0,
 };
 
-/** Advances the sessions that the table has. Returns false for a damaged record; the caller must then drop all sessions. */
+/** Applies a shared mark to the sessions that the table has. Returns false for a corrupt record; the caller must then drop all sessions. */
 export function applySharedMark(table: SessionTable, bytes: Buffer, start: number, end: number): boolean {
   let at = start + PREFIX.length;
   while (at >= 0 && at < end) {
@@ -95,7 +95,7 @@ export function applySharedMark(table: SessionTable, bytes: Buffer, start: numbe
   return at === end;
 }
 
-/** Fills {@link progress}. Returns the index after the entries; -1 for damaged bytes. */
+/** Fills {@link progress}. Returns the index after the entries; -1 for corrupt bytes. */
 function readProgress(bytes: Buffer, start: number, end: number): number {
   const at = readNumbers(bytes, start, end);
   const last = numbers[0];
@@ -127,7 +127,7 @@ function readNumbers(bytes: Buffer, start: number, end: number): number {
   return at;
 }
 
-/** -1 unless the range consists of whole entries. */
+/** The number of entries in a range; -1 unless the range consists of complete entries. */
 function countEntries(bytes: Buffer, start: number, end: number): number {
   let count = 0;
   for (let at = start; at < end; count++) {

@@ -1,7 +1,7 @@
 /**
- * Takes the place of a session when its node of a cluster has become a replica. A master that has given away its last slot has no
- * successor that could tell what has run. So the connection stays, and each further command is refused in a way that proves that it
- * has not run. The proxy then closes the connection.
+ * Replaces a session when its cluster node has become a replica. A master that has given away its last slot has no successor that could
+ * report which commands have run. So the connection stays open, and each further command is refused in a way that proves that it has not
+ * run. The proxy then closes the connection.
  */
 import type { Request } from '../../base/resp/request.js';
 import type { ClientSession } from '../../engine/server/clients/client-session.js';
@@ -9,7 +9,7 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 
 const TEXT = "READONLY You can't write against a read only replica.";
-/** A bulk error, which no script can make. */
+/** The refusal is a bulk error, which no script can produce. */
 const REFUSAL = `!${TEXT.length}\r\n${TEXT}\r\n`;
 
 export class SpentSession implements ClientSession {

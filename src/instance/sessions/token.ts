@@ -1,4 +1,4 @@
-/** The name by which a proxy knows a session: its id, and the end of the replication stream just before it was opened. */
+/** The token by which a proxy identifies a session: its id, and the end of the replication stream just before it was opened. */
 import type { Identity } from '../../replication/identity.js';
 
 export interface Token {
@@ -12,7 +12,7 @@ export const ID_LENGTH = 34;
 
 const TOKEN = /^([0-9a-f]+):([0-9a-zA-Z]{40}):(\d{1,16})$/;
 
-/** The first 30 bits of an id. A master gives no two of its sessions the same handle. */
+/** A session's *handle* is the first 30 bits of its id. A master never gives two of its sessions the same handle. */
 export function handleOf(id: string): number {
   return Number.parseInt(id.slice(0, 8), 16) >>> 2;
 }
@@ -27,8 +27,8 @@ export function parseToken(text: string): Token | null {
 }
 
 /**
- * Whether a master's history left the session's history before the session was opened. None of its commands is in that master's
- * dataset then. In all other cases an unknown session may have been forgotten.
+ * Whether a master's history diverged from the session's history before the session was opened, so that none of its commands is in that
+ * master's dataset. In all other cases an unknown session may have been forgotten.
  */
 export function hasPartedBefore({ previous }: Identity, { replid, offset }: Token): boolean {
   return previous !== null && previous.replid === replid && previous.end <= offset + 1;

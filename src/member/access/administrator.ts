@@ -1,4 +1,24 @@
-/** A member's share in the users and settings of its group. It orders and commits the changes of its servers (server-access.ts). */
+/**
+ * Replicates the group's ACL users and settings between members. This class serializes and commits the changes that the member's servers
+ * make.
+ *
+ * ACL SETUSER, ACL DELUSER and CONFIG SET must apply to the whole group and survive a failover. They cannot use the replication stream,
+ * because backups and stock replicas read that stream, witnesses do not, and each shard has its own. So members have a second protocol,
+ * whose invariant is that every later master has each acknowledged change.
+ *
+ * Each member stores a *ledger* with the latest change of each user and directive (ledger.ts). Members merge each other's ledgers, and the
+ * higher version wins (ledger-exchange.ts). A change goes through these steps:
+ *
+ * 1. The server postpones the command, and its member requests a *turn* from the leader's member (change-queue.ts) and fetches the ledgers
+ *    of a majority. So only one server makes changes at a time, and it starts from the latest rules.
+ * 2. The server runs the command, and the member records the resulting values in its ledger (server-access.ts).
+ * 3. The client gets its reply when all members of each shard have stored and applied the change, or a majority that includes a proven
+ *    master (commit.ts).
+ *
+ * After a start, a promotion or an absence, a server holds the commands that depend on users and settings until its member has fetched the
+ * ledgers of a majority, which overlaps the majority of step 3 (quorums.ts). instance/administration/served-server.ts has the server's
+ * side.
+ */
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -19,7 +39,7 @@ import type { ServerLink } from './server-link.js';
 export interface AdministratorContext extends ServerAccessContext {
   readonly self: MemberName;
   readonly log: Logger;
-  /** For the servers of other members. */
+  /** Checks whether the server of another member is the master. */
   readonly askLeads: AskLeads;
 }
 
@@ -27,9 +47,9 @@ export class Administrator implements ChangeCoordinator {
   readonly queue: ChangeQueue;
   readonly ledgerExchange: LedgerExchange;
 
-  /** By the number of the shard. */
+  /** The member's servers, by shard number. */
   private readonly servers = new Map<number | undefined, ServerAccess>();
-  /** Each server from the first waiting command of a batch until its confirmation. The member's turn goes to the first. */
+  /** The local servers that have a batch of changes waiting or unconfirmed. The first of them gets the member's turn. */
   private readonly waiting = new Set<ServerAccess>();
   private groupView: GroupView | null = null;
   private readonly conditions: ConditionTimer<'forget'>;
@@ -44,7 +64,7 @@ export class Administrator implements ChangeCoordinator {
     this.files = new ConfigFiles(platform.hash, self, ledger, log);
   }
 
-  /** A change or a closed gate waits for requests that may have to be retried. */
+  /** Whether a change or a closed access gate is waiting for requests that may have to be retried. */
   get hasWork(): boolean {
     return this.commits.size > 0 || [...this.servers.values()].some(({ hasWork }) => hasWork);
   }
@@ -126,7 +146,7 @@ export class Administrator implements ChangeCoordinator {
     this.commit(done);
   }
 
-  /** Takes a change back, also while the servers let nobody in. The callback gets the problem, or null. */
+  /** Reverts a change, even while the servers refuse all logins. The callback gets the error, or null. */
   revert(groupView: GroupView, subject: Subject, done: (problem: string | null) => void): void {
     if (!groupView.hasMajority) return done('most members do not answer, so nothing was changed');
     if ((this.context.ledger.changes.get(subject)?.words ?? null) === null)

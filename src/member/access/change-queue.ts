@@ -1,13 +1,17 @@
 /**
- * The leader's member lets one server at a time make changes. Otherwise two changes of one user at two servers would begin with the
- * same rules, and one would undo the other. The proxy of a group sends all changes to the leader, whose member then asks no other one.
+ * The leader's member lets one server at a time change users and settings. Otherwise two servers could change one user starting from the
+ * same rules, and one change would undo the other. A group's proxy sends all changes to the leader, whose member needs no other member for
+ * the turn.
  */
 import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
 import { TURN_EXPIRY_MS } from '../times.js';
 
-/** The member that orders the changes. In a cluster that is the master of the first shard whose master answers. */
+/**
+ * The member that serializes the changes of users and settings. In a cluster it runs the master of the first shard whose master is
+ * reachable.
+ */
 export function orderingMember({ shards }: GroupView): MemberName | undefined {
   return shards.find(({ master }) => master !== null)?.master?.name;
 }
@@ -16,7 +20,7 @@ export function orderingMember({ shards }: GroupView): MemberName | undefined {
 export class ChangeQueue {
   private readonly askedAtMs = new Map<MemberName, number>();
 
-  /** @param onChange the turn has passed to another member */
+  /** @param onChange called when the turn passes to another member */
   constructor(
     private readonly clock: Clock,
     private readonly onChange: () => void,
@@ -26,7 +30,10 @@ export class ChangeQueue {
     return this.askedAtMs.keys().next().value;
   }
 
-  /** Notes whether a member still wants its place, and returns whether it is the first. A silent member loses its place. */
+  /**
+   * Records whether a member still wants a turn, and returns whether it is first in the queue. An entry expires unless its member repeats
+   * the request.
+   */
   ask(name: MemberName, wantsTurn: boolean): boolean {
     const { askedAtMs, first } = this;
     const nowMs = this.clock.monotonicMs();

@@ -1,8 +1,9 @@
 /**
- * Waits until the group has a change. The change is pushed to the other members like any update.
+ * Waits until the group has stored a change of users or settings. The change reaches the other members like any other update.
  *
- * A shard has the change when all its members have stored and applied it. If one is missing, most must have, and then one of them must
- * prove that it is the master. A later master is promoted after that one's lease. It then asks most members, and so finds the change.
+ * A shard has the change when all its members have stored and applied it. If a member is missing, a majority suffices, provided that one of
+ * them then proves that it is the master. Any later master is promoted after that master's lease has expired, and then queries a majority,
+ * so it finds the change.
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { majorityOf } from '../../failover/vote-count.js';
@@ -12,7 +13,7 @@ import type { ShardId } from '../model/layout.js';
 import { serverName, type MemberName } from '../model/member-list.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS } from '../times.js';
 
-/** Asks whether a member's server is the master at this moment. */
+/** Checks whether a member's server is the master right now. */
 export type AskLeads = (
   member: MemberName,
   shard: ShardId | undefined,
@@ -24,7 +25,7 @@ export class Commit {
   private readonly digests = new Set<string>();
   /** The servers that have the change, by `serverName`. */
   private readonly holders = new Set<string>();
-  /** The masters that were asked whether they lead, after most members of their shards had the change. */
+  /** The leadership checks of masters, each started after a majority of the master's shard had the change. */
   private readonly proofs = new Map<string, 'asked' | 'given'>();
 
   constructor(
@@ -38,7 +39,7 @@ export class Commit {
     this.digests.add(digest);
     for (const { name, shard, appliedLedger } of groupView.servers)
       if (this.digests.has(appliedLedger ?? '')) holders.add(serverName(name, shard?.number));
-    // A member that answers is left behind if its disk or its server is too slow. A silent one is not awaited at all.
+    // A reachable member is awaited up to a timeout, in case its disk or its server is slow. An unreachable member is not awaited at all.
     const isAwaited = groupView.servers.some(
       ({ name, shard }) => !holders.has(serverName(name, shard?.number)),
     );

@@ -1,8 +1,9 @@
 /**
- * The rule between commands and the files of `--config`: the later change wins, and an edit of a line counts when a member restarts with it.
- * A line that the last command has overridden is no edit while another member still has it, because its rollout began before the command.
+ * Resolves conflicts between commands and the members' `--config` files: the later change wins, and an edited line takes effect when a
+ * member restarts with it. A line that the last command overrode is not treated as an edit while another member's file still has it,
+ * because the rollout of that line began before the command.
  *
- * The ledger has the fingerprints of each member's file, so the rule also holds while members are away, and on a new disk.
+ * The ledger stores the fingerprints of each member's file, so the rule also holds while members are down, and on a new disk.
  */
 import {
   isSameWords,
@@ -26,16 +27,19 @@ type Fingerprints = NonNullable<AccessReport['files']>;
 type Members = Pick<GroupView, 'list' | 'others'>;
 
 const FINGERPRINT_LENGTH = 12;
-/** The record of a file is a change without words, which no server applies. With this first line it is no tombstone. */
+/**
+ * The ledger stores a file's fingerprints as a change with empty `words`, which no server applies. This first entry of its `overrides`
+ * distinguishes it from a tombstone.
+ */
 const HEADING = 'lines';
 
 const recordedFiles = new WeakMap<Change, Fingerprints>();
 const indexes = new WeakMap<Fingerprints, ReadonlyMap<Subject, string>>();
 
 export class ConfigFiles {
-  /** Null if no server has read this member's file. */
+  /** The fingerprints of this member's `--config`; null if no server has read that file. */
   own: Fingerprints | null;
-  /** The files in which lost lines were last looked for. */
+  /** The files that were last searched for removed `user` lines. */
   private searched: readonly (Fingerprints | null)[] = [];
 
   constructor(
@@ -53,7 +57,7 @@ export class ConfigFiles {
     return (subject) => [...new Set(files.flatMap((file) => lineIn(file, subject) ?? []))];
   }
 
-  /** Records the results of commands, with the lines that they override. */
+  /** Records the results of commands in the ledger, with the `--config` lines that they override. */
   takeCommands(members: Members | null, assignments: readonly Assignment[]): void {
     const linesAbout = this.linesIn(members);
     this.ledger.record(
@@ -62,8 +66,8 @@ export class ConfigFiles {
   }
 
   /**
-   * Records the file with which the server has started, and its edits. The ledger must have all acknowledged changes.
-   * @param harmful the subjects whose lines would stop the group
+   * Records the `--config` file with which the server has started, and its edits. The ledger must already have all acknowledged changes.
+   * @param harmful the users and directives whose lines would stop the group
    */
   takeFile(members: Members, lines: readonly Assignment[], harmful: readonly Subject[]): void {
     const { ledger, log, self } = this;
@@ -82,7 +86,10 @@ export class ConfigFiles {
     ledger.recordFile(lines, [...edits, { subject: subjectOf('file', self), words: [], overrides }]);
   }
 
-  /** Deletes the changed users whose line is in no file any more. A member with a new folder does not take a missing line for an edit. */
+  /**
+   * Deletes the users that a command has changed and that no member's `--config` defines any more. This is needed because a member with a
+   * new data directory cannot recognize a removed line as an edit.
+   */
   deleteUsersOfLostLines(members: Members): void {
     const files = [this.own, ...this.otherFiles(members)];
     const isSearched =
@@ -104,7 +111,10 @@ export class ConfigFiles {
     this.ledger.record(lost.map(({ subject }) => ({ subject, words: [], overrides: [] })));
   }
 
-  /** The changes with which edits replace the group's values. Other edits need none, because the server has read the file. */
+  /**
+   * The ledger changes for edited lines that replace a group-wide value. Other edits need no change, because the server has read the file
+   * itself.
+   */
   private editsIn(members: Members, lines: readonly Assignment[], file: Fingerprints): NewChange[] {
     const before = this.own ?? recordedFile(this.ledger, this.self);
     if (before === null) return [];
@@ -117,13 +127,13 @@ export class ConfigFiles {
       if (words === null || line === lineIn(before, subject)) return [];
       const mayBeElsewhere = others.some((other) => other === null || lineIn(other, subject) === line);
       if (line !== undefined && overrides.includes(line) && mayBeElsewhere) return [];
-      // A user whose line is gone must not return with the file of another member.
+      // A user whose line was removed is deleted, so that another member's file does not bring it back.
       const edited = values.get(subject) ?? (partsOf(subject).kind === 'user' ? [] : null);
       return isSameWords(edited, words) ? [] : [{ subject, words: edited, overrides: [] }];
     });
   }
 
-  /** Those of the other members with data; null for one that is not known. */
+  /** The `--config` fingerprints of the other data members; null for a member whose file is unknown. */
   private otherFiles({ list, others }: Members): (Fingerprints | null)[] {
     const unlisted = others.filter(
       ({ name, servers }) => servers.some(({ view }) => view !== null) && !list.names.includes(name),
@@ -136,7 +146,7 @@ export class ConfigFiles {
       );
   }
 
-  /** Fingerprints tell lines apart, and show no hash of a password. */
+  /** Fingerprints distinguish lines without revealing password hashes. */
   private fingerprintsOf(lines: readonly Assignment[]): Fingerprints {
     return lines.map(([subject, words]) => [
       subject,
@@ -145,7 +155,7 @@ export class ConfigFiles {
   }
 }
 
-/** A flag that sets a directive counts as a line of the file, so that its edit replaces an earlier CONFIG SET too. */
+/** A flag that sets a directive is treated as a line of `--config`, so that changing the flag also replaces an earlier CONFIG SET. */
 export function flagLinesOf({ isBudgetGiven, memoryBudgetBytes }: MemberSettings): Assignment[] {
   return isBudgetGiven === true ? [[subjectOf('setting', 'maxmemory'), [String(memoryBudgetBytes)]]] : [];
 }
@@ -167,7 +177,7 @@ export function chosenValue({ changes, files }: Ledger, directive: string): stri
   return (changes.get(subject)?.words ?? files?.find(([each]) => each === subject)?.[1])?.[0];
 }
 
-/** The last file of a member that the ledger knows. It is the same object while that file stays. */
+/** The fingerprints of a member's latest `--config` according to the ledger. Returns the same object until that file changes. */
 export function recordedFile({ changes }: Ledger, name: MemberName): Fingerprints | null {
   const change = changes.get(subjectOf('file', name));
   if (change?.overrides[0] !== HEADING) return null;

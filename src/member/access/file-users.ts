@@ -1,4 +1,4 @@
-/** The logins of the users in `--config`. Only a server reads that file, so a witness gets them from the other members. */
+/** The credentials of the ACL users in `--config`. Only a server reads that file, so a witness gets them from the other members. */
 import { partsOf, type Assignment, type Words } from '../../instance/administration/changes.js';
 import { isPasswordRule } from '../../instance/administration/default-user.js';
 import type { Platform } from '../../base/platform/platform.js';
@@ -26,7 +26,7 @@ export class FileUsers {
     return (this.received.get(master) ?? [...this.received.values()].at(0) ?? NO_LOGINS).users;
   }
 
-  /** The digest for a request to this member; undefined if its logins are not needed. */
+  /** The digest to send in a request to the named member; undefined if this member does not need its logins. */
   digestAt(name: MemberName): string | undefined {
     return this.isWitness ? (this.received.get(name) ?? NO_LOGINS).digest : undefined;
   }

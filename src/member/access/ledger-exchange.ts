@@ -1,6 +1,7 @@
 /**
- * The ledger's share in the requests and answers of members. A request has the sender's digest, and its cursor in the receiver's ledger.
- * If the digests differ, the answer has the changes after that cursor. So a member that has got an answer has all changes of the other one.
+ * Synchronizes the ledger in the requests and responses between members. A request has the sender's digest, and its cursor in the
+ * receiver's ledger. If the digests differ, the response has the changes after that cursor. So after a response the sender has all of the
+ * receiver's changes.
  */
 import type { Position } from '../../instance/administration/changes.js';
 import type { MemberName } from '../model/member-list.js';
@@ -15,7 +16,7 @@ type Answer = Pick<PeerAnswer, 'report' | 'ledger' | 'position'>;
 export class LedgerExchange {
   constructor(private readonly ledger: Ledger) {}
 
-  /** @param receiver undefined if the answer will not come to {@link take} */
+  /** @param receiver undefined if the response will not be passed to {@link handleResponse} */
   request(receiver: MemberName | undefined): Question {
     const { ledger } = this;
     const { position } = ledger;
@@ -23,22 +24,25 @@ export class LedgerExchange {
     return { position, ledger: ledger.digest, cursor: ledger.cursorAt(receiver) };
   }
 
-  /** @param fellow the sender, if it may get the ledger */
+  /** @param peer the sender, if it is authorized to get the ledger */
   answer(question: Question, fellow: MemberName | undefined, own: Report): Answer {
     const { ledger } = this;
     const { position, passwords } = ledger;
-    // The ledger has the fingerprints of the file, so that members need not repeat them in each report.
+    // The report omits the fingerprints of `--config`, because the ledger has them.
     const report = question.position === undefined ? own : withAccess(own, { files: null });
     if (fellow === undefined || question.ledger === undefined || question.position === undefined)
       return { report, position: null };
     if (question.ledger === ledger.digest) return { report, position };
-    // Each has merged all of the other, and yet they differ. A change from before a horizon, or a file that was edited, can cause that.
+    // Both ledgers have merged all of each other's changes and still differ, so all changes are sent again. A change older than a purge
+    // horizon, or an edited file, can cause that.
     const haveDiverged = isAt(question.cursor, position) && isAt(ledger.cursorAt(fellow), question.position);
     const changes = ledger.changesAfter(haveDiverged ? undefined : question.cursor);
     return { report, position, ledger: { changes, passwords } };
   }
 
-  /** Merges the answer of a member of this group. Returns its report as this member uses it. */
+  /**
+   * Merges the ledger in a peer's response. Returns the peer's report, with the fingerprints of its `--config` filled in from the ledger.
+   */
   take({ report, ledger: news, position = null }: Answer): Report {
     const { ledger } = this;
     const { name } = report;

@@ -1,4 +1,4 @@
-/** Reads and writes the file of the ledger (instance/administration/changes-file.ts). It has one write under way at a time. */
+/** Reads and writes the ledger's file (instance/administration/changes-file.ts). Only one write is in progress at a time. */
 import { join } from 'node:path';
 import * as v from 'valibot';
 import {
@@ -23,10 +23,10 @@ import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { ServeError } from '../model/errors.js';
 import { passwordsShape, type PasswordRecord } from '../model/shared-ledger.js';
 
-/** The file is rewritten when it has doubled, so a rewrite costs no more than the lines before it. A small file waits for this size. */
+/** The ledger's file is rewritten when it has doubled, which amortizes the cost, but not before it reaches this size. */
 const LEAST_REWRITE_BYTES = 64 * 1024;
 
-/** A later line lacks the fields that have not changed. */
+/** One line of the ledger's file. Each line after the first omits the fields that have not changed. */
 export interface LedgerLine extends ChangesLine {
   readonly passwords?: readonly PasswordRecord[];
   readonly files?: readonly Assignment[] | null;
@@ -61,7 +61,7 @@ export class LedgerFile {
     return this.sizeBytes > this.firstLineBytes;
   }
 
-  /** Otherwise the next write must be a rewrite. */
+  /** Whether a line can be appended. Otherwise the next write must rewrite the file. */
   get mayAppend(): boolean {
     const { sizeBytes } = this;
     if (!this.isIntact || sizeBytes > Math.max(2 * this.firstLineBytes, LEAST_REWRITE_BYTES)) return false;
@@ -69,12 +69,15 @@ export class LedgerFile {
       return this.disk.statusSync(this.path)?.sizeBytes === sizeBytes;
     } catch (error) {
       if (!isSystemError(error)) throw error;
-      // The rewrite reports a failure that lasts.
+      // If the error persists, the rewrite reports it.
       return false;
     }
   }
 
-  /** Null if the file is missing, or if it is damaged and the others have copies. @throws ServeError */
+  /**
+   * Returns null if the file is missing, or if it is corrupt and other members have the ledger.
+   * @throws ServeError
+   */
   read(isOnlyCopy: boolean): ChangesFile<LedgerLine> | null {
     const { disk, path } = this;
     let problem = 'is not valid';

@@ -1,8 +1,8 @@
 /**
- * A member's copy of the group's changes and of the passwords that the group has had.
+ * The ledger: a member's copy of the group's changes to users and settings, and the history of its client passwords.
  *
- * Each update gives it a new position. Its readers (the other members, its server and its file) get the changes after the position
- * that they have, so the cost of a change does not depend on the number of users.
+ * Each update advances the ledger's position. Its readers (the other members, the local server and the file) get only the changes after the
+ * position that they have, so the cost of a change does not depend on the number of users.
  */
 import { ChangeLog, type Replacement } from '../../instance/administration/change-log.js';
 import {
@@ -23,9 +23,9 @@ import type { PasswordRecord, SharedLedger } from '../model/shared-ledger.js';
 import { RETRY_MS } from '../times.js';
 import { LedgerFile } from './ledger-file.js';
 
-/** A reader whose position is in an older run gets all changes. */
+/** The ledger remembers the final positions of this many process runs. A reader whose position is from an older run gets all changes. */
 const MOST_RUNS = 32;
-/** A cursor is saved with the next change, or when it has passed so many changes, which a restart would fetch again. */
+/** A cursor is saved with the next change, or when it has advanced by this many changes, which a restart would fetch again. */
 const MOST_UNSAVED_STEPS = 16;
 
 /** The content of the file, apart from the changes themselves. */
@@ -41,15 +41,15 @@ export class Ledger {
   passwords: readonly PasswordRecord[];
   /** The users and directives of `--config` at the last start of the server; null before the first one. */
   files: readonly Assignment[] | null;
-  /** This copy has once had all acknowledged changes. */
+  /** Whether this ledger has had all acknowledged changes at some point, unlike a new one on an empty disk. */
   isInformed: boolean;
   /** Equal at members that have the same changes and passwords. */
   digest = '';
   private readonly log: ChangeLog;
   private readonly run: string;
-  /** The last position of each run that has changed this copy. */
+  /** The last position of each process run that has changed this ledger. */
   private runs: readonly Position[];
-  /** This copy has merged the ledger of each of these members up to that position. */
+  /** For each other member: the position up to which its ledger has been merged into this one. */
   private readonly cursors: Map<string, Position>;
   private readonly settingNames = new Set<string>();
   /** The exclusive or of the hashes of all changes. */
@@ -100,7 +100,10 @@ export class Ledger {
     return [...this.settingNames].sort();
   }
 
-  /** The changes for a reader at this position. The reader may have seen more of a run than a crash or a restored disk has left. */
+  /**
+   * The changes after a reader's position. That position may be beyond the end of its run, because a crash or a restored disk can lose
+   * changes.
+   */
   changesAfter(position: Position | undefined): Changes {
     const end = this.runs.find(({ run }) => run === position?.run);
     return end && position ? this.log.after(Math.min(position.sequence, end.sequence)) : this.log.all();
@@ -140,7 +143,7 @@ export class Ledger {
     this.merge({ changes: { horizon, list, isPartial: true }, passwords: [] });
   }
 
-  /** One write has the file and the changes that follow from it, so an edit is neither lost nor repeated. */
+  /** Stores `--config` and the changes that follow from it in one write, so that an edit is neither lost nor applied twice. */
   recordFile(files: readonly Assignment[], added: readonly NewChange[]): void {
     this.files = files;
     this.record(added);
@@ -157,7 +160,10 @@ export class Ledger {
     this.onChange();
   }
 
-  /** Forgets the tombstones up to a version, because a secret store makes and deletes users all day. All members must have them. */
+  /**
+   * Purges the tombstones up to a version, which all members must already have. Without this a secret store that creates and deletes users
+   * all day would make the ledger grow forever.
+   */
   forget(horizon: number, isNeeded: (subject: Subject) => boolean): void {
     const old = this.log.tombstonesUntil(horizon);
     const list = old.filter(({ subject, words }) => words !== null && isNeeded(subject));
@@ -184,7 +190,7 @@ export class Ledger {
     return change === undefined ? 0n : BigInt(`0x${digestOf(this.platform, rowOf(change))}`);
   }
 
-  /** The updates of one turn share a write. */
+  /** Schedules a write. All updates of one event loop turn share it. */
   private save(): void {
     if (this.writer === 'idle') this.platform.timers.endOfTurn(() => this.write());
     this.writer = 'writing-again';
@@ -228,7 +234,7 @@ export function digestOf({ hash }: Pick<Platform, 'hash'>, value: unknown): stri
   return hash.sha256Hex(Buffer.from(JSON.stringify(value)).latin1Slice()).slice(0, 32);
 }
 
-/** Returns the first list itself if the second one has no news. */
+/** Returns `known` itself if `added` has nothing new. */
 function mergePasswords(
   known: readonly PasswordRecord[],
   added: readonly PasswordRecord[],

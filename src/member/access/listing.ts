@@ -1,4 +1,6 @@
-/** The group's changes beside the lines of a member's file, for `vedette group changes`. No hash of a password is shown. Pure. */
+/**
+ * Lists the group's changes next to the lines of a member's `--config`, for `vedette group changes`. Password hashes are redacted. Pure.
+ */
 import {
   isSameWords,
   partsOf,
@@ -11,7 +13,10 @@ import { textFromBytes } from '../../base/resp/ascii.js';
 import type { Report } from '../model/report.js';
 import type { ListedChange } from '../model/shared-ledger.js';
 
-/** @param reports those of the members that answer. A change that equals this member's file is listed if another file differs. */
+/**
+ * @param reports the reports of the reachable members. A change that equals this member's file is still listed if another member's file
+ * differs.
+ */
 export function listChanges(
   { list }: Changes,
   files: readonly Assignment[],

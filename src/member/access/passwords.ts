@@ -1,9 +1,9 @@
 /**
- * The passwords that clients may use. Members get a new one at different times, and a client of any member reaches the master.
- * So each member accepts its own passwords and those of the others.
+ * The passwords that clients may use. Members get a new password at different times, and a client of any member reaches the master, so each
+ * member accepts the passwords of all members.
  *
- * When no member that answers has a password any more, the group gives it up, and an old file does not bring it back. It returns when
- * it is written into the file of a running member, or when most members have it.
+ * When no reachable member has a password any more, the group retires it, and an outdated file does not bring it back. A retired password
+ * is reinstated when it is written into the file of a running member, or when a majority has it.
  */
 import type { Platform } from '../../base/platform/platform.js';
 import { majorityOf } from '../../failover/vote-count.js';
@@ -18,10 +18,10 @@ import { passwordHash, passwordLogin, passwordToken, type PasswordLogin } from '
 import { PASSWORD_GRACE_MS, PROPAGATION_MS, ROTATION_MS } from '../times.js';
 import type { Ledger } from './ledger.js';
 
-/** The hash of no password. An empty list would let everybody in. */
+/** A hash that matches no password. It replaces an empty list of hashes, which would let everybody in. */
 const NOBODY = '0'.repeat(64);
 
-/** The digests of a member's own passwords, in their order. */
+/** The digests of the passwords in this member's settings, in the same order. */
 interface OwnDigests {
   readonly passwords: readonly string[];
   readonly hashes: readonly string[];
@@ -30,7 +30,7 @@ interface OwnDigests {
 }
 
 export class Passwords {
-  /** For longer than a rotation takes, the group has accepted a password that only some members have. */
+  /** Whether the group has accepted a password that only some members have for longer than a rotation takes. */
   areDisputed = false;
   private readonly conditions: ConditionTimer<'disputed'>;
   private readonly others = new Map<
@@ -39,12 +39,12 @@ export class Passwords {
   >();
   private digests: OwnDigests | null = null;
   private formerOwnHashes: readonly string[];
-  /** The passwords that this member has had while they were in use, by their hash and version. */
+  /** The passwords that were in this member's settings while the group used them, by hash and version. */
   private readonly onceOwn = new Set<string>();
   /** Since when no member has had a password, by its hash and version. */
   private readonly missedSinceMs = new Map<string, number>();
 
-  /** @param ledger null for a proxy that is no member */
+  /** @param ledger null for a sidecar proxy */
   constructor(
     private readonly platform: Pick<Platform, 'hash' | 'clock'>,
     private readonly settings: Pick<AccessSettings, 'passwords'>,
@@ -88,7 +88,7 @@ export class Passwords {
   accepts({ passwordTokens, passwordProofs = [] }: PasswordLogin, needsProof: boolean): boolean {
     const { hash } = this.platform;
     const { acceptedHashes } = this;
-    // The time to compare two digests tells nothing about a proof or a token.
+    // Comparing digests is safe against timing attacks on the proof or the token.
     const shown = passwordProofs.map((proof) => hash.sha256Hex(proof));
     const isProved = [this.own, ...this.others.values()].some(({ hashes, verifiers }) =>
       verifiers.some((verifier, at) => shown.includes(verifier) && acceptedHashes.includes(hashes[at])),
@@ -104,14 +104,14 @@ export class Passwords {
       this.others.set(name, { hashes: passwordHashes, verifiers: passwordVerifiers });
     for (const [name, other] of this.others) {
       if (groupView.reportOf(name) !== undefined) continue;
-      // The passwords of a silent member stay during its restart, unless the others have removed them.
+      // The passwords of an unreachable member stay valid while it restarts, unless the other members have retired them.
       if (hasReached(this.deadlines, (other.silentSinceMs ??= nowMs) + PASSWORD_GRACE_MS))
         this.others.delete(name);
     }
     this.ledger?.notePasswords(this.newRecords(groupView, nowMs));
     const { all } = groupView;
     const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isGivenUp(hash));
-    // A member with an old file is reported as such.
+    // A member that still has a retired password is reported separately, so it is ignored here.
     const differ = all.some(
       ({ passwordHashes, access }) =>
         access?.hasOldPassword !== true && inUse.some((hash) => !passwordHashes.includes(hash)),
@@ -140,7 +140,7 @@ export class Passwords {
         return false;
       }
       if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
-      // The news of a new or returned password can arrive before the report of the member that has it.
+      // The ledger entry of a new or reinstated password can arrive before the report of the member that has it.
       return wasOwn || hasReached(this.deadlines, (this.missedSinceMs.get(key) ?? nowMs) + PROPAGATION_MS);
     };
     return [
@@ -153,7 +153,7 @@ export class Passwords {
     ];
   }
 
-  /** A member needs them several times at each reconciliation, so they are computed only for new passwords. */
+  /** The digests of this member's passwords. They are cached, because each reconciliation needs them several times. */
   private get own(): OwnDigests {
     const { digests } = this;
     const passwords = this.settings.passwords();

@@ -15,7 +15,7 @@ import type { Ledger } from './ledger.js';
 
 const NO_SECRET = '0'.repeat(64);
 
-/** @param fileUsers those of `--config`, which the ledger overrides */
+/** @param fileUsers the users of `--config`, which the ledger overrides */
 export function isGroupUser(
   hash: Hashing,
   { changes }: Pick<Ledger, 'changes'>,
@@ -29,7 +29,7 @@ export function isGroupUser(
   return rules.includes('nopass') || rules.includes(`#${hash.sha256Hex(password)}`);
 }
 
-/** The answer for a proxy that has the group's password, reduced to the topology. Its keyring only names the group. */
+/** Reduces a response to the topology, for a proxy that has logged in as an ACL user. The remaining keyring only identifies the group. */
 export function withoutSecrets({ report, stamp, routing }: PeerAnswer, { origin }: Keyring): PeerAnswer {
   return {
     report: topologyIn(report),

@@ -1,7 +1,7 @@
 /**
- * Which members must store a change, and which must be asked for the changes. Pure.
+ * Decides which members must store a change of users or settings, and which members must be queried to find all changes. Pure.
  *
- * A change is stored by most members of each shard; a group is one shard. So most members of any shard have all changes among them.
+ * A change is stored by a majority of each shard (a group is one shard). So a majority of any shard has all changes between them.
  */
 import { majorityOf } from '../../failover/vote-count.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -11,17 +11,17 @@ import type { Report, ServerReport } from '../model/report.js';
 
 export type Quorum = readonly MemberName[];
 
-/** A spare of a cluster has no shard, and asks the first one. */
+/** The members to query for changes: those of the local shard. A spare of a cluster has no shard, and queries the first one. */
 export function ownQuorum({ shard, groupView }: LocalView): Quorum {
   return shard.members.length > 0 ? shard.members : groupView.shards[0].members;
 }
 
-/** The members that have answered in this round or a later one, and this member. */
+/** The reports of this member, and of the members that have responded in this round of requests or a later one. */
 export function heardIn({ own, others, contacts }: GroupView, round: number): Report[] {
   return [own, ...others.filter(({ name }) => (contacts.get(name)?.round ?? 0) >= round)];
 }
 
-/** Whether each of these members has answered in this round, or has failed to. */
+/** Whether the request of this round to each of these members has either got a response or failed. */
 export function hasTried({ own, contacts }: GroupView, names: Quorum, round: number): boolean {
   return names.every((name) => name === own.name || (contacts.get(name)?.round ?? 0) >= round);
 }
@@ -33,7 +33,7 @@ export function hasAllChanges(quorum: Quorum, heard: readonly Report[]): boolean
   return reports.length === quorum.length || informed.length >= majorityOf(quorum.length);
 }
 
-/** The writable masters whose gates are open. */
+/** The writable masters whose access gates are open, so that they have all acknowledged changes. */
 export function openMasters({ shards }: GroupView): ServerReport[] {
   return shards.flatMap(({ master, isWritable }) =>
     isWritable && master?.isInDoubt === false ? master : [],
@@ -41,8 +41,8 @@ export function openMasters({ shards }: GroupView): ServerReport[] {
 }
 
 /**
- * Whether most members are silent, although the server of one follows this master. Then they are not lost, and may have acknowledged a
- * change without this member.
+ * Whether a majority of the members is unreachable although the server of one of them replicates from this master. Those members are then
+ * not lost, and may have acknowledged a change without this member.
  */
 export function hasSilentReplica(
   quorum: Quorum,

@@ -1,4 +1,4 @@
-/** Changes the secret of the members (keyring.ts): when one has left, when a password is retired, and at the operator's order. */
+/** Rotates the members' shared secret (keyring.ts): when a member has left, when a client password is retired, and on an admin command. */
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isVersion6 } from '../../failover/protocol-version.js';
@@ -26,7 +26,7 @@ export class SecretController {
     this.conditions = new ConditionTimer(deadlines);
   }
 
-  /** Adopts the latest keyring of the others. Returns true if this member's own one is out of date. */
+  /** Adopts the latest keyring of the other members. Returns true if the local one was out of date. */
   adopt(contacts: Contacts): boolean {
     const own = this.folder.keyring;
     let latest = own;
@@ -48,7 +48,7 @@ export class SecretController {
     } else this.followList(groupView, keyring);
   }
 
-  /** `vedette group rotate-secret`. The callback gets the reason against it, or null when the change has begun. */
+  /** `vedette group rotate-secret`. The callback gets the reason for a refusal, or null when the rotation has started. */
   rotate(groupView: GroupView, done: (refusal: string | null) => void): void {
     const { keyring } = this.folder;
     if (!groupView.hasMajority) return done('most members do not answer');
@@ -58,8 +58,9 @@ export class SecretController {
   }
 
   /**
-   * Each member gets the retirement no later than the new keyring, so the retired password fetches that nowhere.
-   * After an upgrade the tokens stay valid until the next retirement, because the proxies are upgraded last.
+   * Rotates the secret after a password was retired. Each member learns of the retirement no later than of the new keyring, so the retired
+   * password cannot fetch that keyring anywhere.
+   * After an upgrade, password tokens stay valid until the next retirement, because the proxies are upgraded last.
    */
   private followRetirements(groupView: GroupView, keyring: Keyring, retirements: number): void {
     const rotates = retirements > 0;
@@ -71,7 +72,10 @@ export class SecretController {
     });
   }
 
-  /** The first listed member notes a new list, when all have it and those that leave have no vote and no parts. */
+  /**
+   * The first listed member records a new member list in the keyring, once all members have that list, and the removed ones have no vote
+   * and run no components.
+   */
   private followList(groupView: GroupView, keyring: Keyring): void {
     const names = membersIn(groupView);
     if (names[0] !== groupView.own.name || names.join() === keyring.names.join()) return;
@@ -93,7 +97,8 @@ export class SecretController {
     const stamp = stampOf(this.platform.hash, keyring);
     const answering = keyring.names.flatMap((name) => groupView.reportOf(name) ?? []);
     const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
-    // A member that does not apply a step is left behind, and catches up later. Proxies that are no members must hear of a switch.
+    // The rotation continues without a member that does not apply a step, which catches up later. After the switch it waits until the
+    // sidecars have learned the new secret.
     const waitMs =
       count < answering.length ? SECRET_STEP_TIMEOUT_MS : keyring.step === 'switched' ? PROPAGATION_MS : 0;
     return this.conditions.isDue(
@@ -112,14 +117,17 @@ export class SecretController {
   }
 }
 
-/** The first listed member that answers does. A member of version 6 would give the new secret to anybody with the former one. */
+/**
+ * Whether this member rotates the secret after a retirement: the first listed running member does. All members must have protocol version
+ * 7, because version 6 would give the new secret to anybody who has the old one.
+ */
 function leadsRetirements(groupView: GroupView): boolean {
   const { own, all, hasMajority, hasAskedAll } = groupView;
   const first = membersIn(groupView).find((name) => groupView.reportOf(name)?.phase === 'running');
   return first === own.name && hasMajority && hasAskedAll && !all.some(isVersion6);
 }
 
-/** The members of a shard that is leaving still have data to hand over. */
+/** The listed members, plus the members of a shard that is being removed, because they still have data to transfer. */
 export function membersIn({ list, group }: Pick<GroupView, 'list' | 'group'>): MemberName[] {
   return [...new Set([...list.names, ...hostsIn(group.layout)])].sort();
 }

@@ -1,4 +1,7 @@
-/** Brings the ledger to one server, opens its gate (instance/administration/access-gate.ts), and takes its changes to the group. */
+/**
+ * Sends the ledger to one local server, opens its access gate (instance/administration/access-gate.ts), and commits its changes to the
+ * group.
+ */
 import type { Platform } from '../../base/platform/platform.js';
 import type { Assignment, Subject } from '../../instance/administration/changes.js';
 import type { Instruction, ServerStatus } from '../../instance/administration/protocol.js';
@@ -15,7 +18,7 @@ import type { Ledger } from './ledger.js';
 import { hasAllChanges, hasSilentReplica, hasTried, heardIn, openMasters, ownQuorum } from './quorums.js';
 import { ServerLink } from './server-link.js';
 
-/** The way of one batch of the server. */
+/** The stages of one batch of the server's changes. */
 type Work =
   | { readonly kind: 'asking'; readonly batch: number; readonly round: number; readonly sinceMs: number }
   | { readonly kind: 'deciding'; readonly batch: number; readonly refusal: string | null }
@@ -31,18 +34,18 @@ export interface ServerAccessContext {
   onChange(): void;
 }
 
-/** What the servers of one member share. */
+/** The coordination of changes that all servers of one member share. */
 export interface ChangeCoordinator {
   requestTurn(access: ServerAccess): void;
   releaseTurn(access: ServerAccess): void;
-  /** Null if the server has the turn. */
+  /** Why the server may not make changes yet; null if it has the turn. */
   obstacleToTurn(access: ServerAccess, round: number): string | null;
   takeFile(lines: readonly Assignment[], harmful: readonly Subject[]): void;
   takeCommands(assignments: readonly Assignment[], done: (problem: string | null) => void): void;
 }
 
 export class ServerAccess {
-  /** Null without a server. */
+  /** The link to the local server; null while there is no server. */
   link: ServerLink | null = null;
 
   private readonly conditions: ConditionTimer<'alone'>;
@@ -50,12 +53,15 @@ export class ServerAccess {
   private runId = '';
   private hasTakenEdits = false;
   private work: Work | null = null;
-  /** The round of questions that began after a closing of the gate. Before the first one a member asks in order to be informed. */
+  /**
+   * The round of requests to peers that started after the server closed its access gate. With `closureId` 0 the member queries only to
+   * bring its own ledger up to date.
+   */
   private inquiry: { readonly closing: number; readonly round: number } | null = null;
   private keptReplicas: readonly string[] | undefined;
 
   constructor(
-    /** Only with `--shards`. */
+    /** The server's shard; undefined without `--shards`. */
     readonly shard: ShardId | undefined,
     private readonly context: ServerAccessContext,
     private readonly coordinator: ChangeCoordinator,
@@ -74,7 +80,7 @@ export class ServerAccess {
   get report(): Pick<AccessReport, 'appliedLedger' | 'isInDoubt'> {
     const { ledger } = this.context;
     const { link } = this;
-    // A server starts with a closed gate.
+    // A server that has not started yet needs no ledger, because it starts with a closed access gate.
     const isApplied = link === null || link.server.run === 0 || link.status?.digest === ledger.digest;
     return {
       appliedLedger: ledger.isSaved && isApplied ? ledger.digest : null,
@@ -82,7 +88,7 @@ export class ServerAccess {
     };
   }
 
-  /** Follows the member's server. Called before the member's report is used. */
+  /** Attaches to the member's current server process. Called before the member's report is used. */
   attach(server: ServerProcess | null): void {
     if (server !== (this.link?.server ?? null)) {
       this.link?.close();
@@ -104,7 +110,7 @@ export class ServerAccess {
     if (status !== null) this.advance(local, status);
   }
 
-  /** Sends the results of {@link reconcile}, with the changes that the other servers have made meanwhile. */
+  /** Sends the server the results of {@link reconcile}, with the changes that other servers have made in the meantime. */
   instruct(local: LocalView | null): void {
     const { ledger } = this.context;
     const status = this.link?.status ?? null;
@@ -131,16 +137,16 @@ export class ServerAccess {
     });
   }
 
-  /** Disconnects the replicas that have logged in as members and are at other addresses. */
+  /** Disconnects the replicas that have logged in with the members' credentials and are not at one of these addresses. */
   keepOnlyReplicas(addresses: readonly string[]): void {
     this.keptReplicas = addresses;
   }
 
-  /** Returns the closing of the gate that can end now. */
+  /** Queries the peers while the server's access gate is closed. Returns the id of the closure once the gate may open. */
   private inquire(local: LocalView, status: ServerStatus | null): number | undefined {
     const { ledger, peers } = this.context;
     const closing = status?.doubt ?? 0;
-    // A server that has opened its gate by itself has not compared its file with the changes.
+    // A server that has opened its gate by itself still needs a query, because its `--config` has not been compared with the ledger.
     if (closing === 0 && ledger.isInformed && (status === null || this.hasTakenEdits)) return undefined;
     if (this.inquiry?.closing !== closing) {
       this.inquiry = { closing, round: peers.beginRound() };
@@ -154,7 +160,8 @@ export class ServerAccess {
     const isSure =
       hasAllChanges(quorum, heard) ||
       (status?.isMaster !== true && otherOpenMasters(local).some(isHeard)) ||
-      // A master that works without most members, as after `accept-loss`, goes on with the changes that the others have.
+      // A master that works without a majority of the members, as after `accept-loss`, continues with the changes that the reachable
+      // members have.
       this.conditions.hasHeld('alone', works && isAlone && status?.isMaster === true, PROPAGATION_MS);
     if (!isSure) return undefined;
     ledger.noteInformed();

@@ -1,4 +1,7 @@
-/** Exchanges users and settings with the member's server (instance/administration/protocol.ts). It has one instruction under way at a time. */
+/**
+ * Exchanges users and settings with the member's local server (instance/administration/protocol.ts). Only one instruction is in flight at a
+ * time.
+ */
 import type { Assignment } from '../../instance/administration/changes.js';
 import {
   MEMBER_COMMAND,
@@ -12,12 +15,12 @@ import { askLeads } from '../components/lead-proof.js';
 import type { ServerProcess } from '../components/server-process.js';
 
 export class ServerLink {
-  /** Null until the running process has answered. */
+  /** The server's last status; null until the running process has responded. */
   status: ServerStatus | null = null;
   /** The users and directives of `--config`, as the latest process has read them. */
   files: readonly Assignment[] | null = null;
   private run = 0;
-  /** `telling-again`: a further instruction has come meanwhile. */
+  /** `telling`: an instruction is in flight. `telling-again`: another one has become due in the meantime. */
   private state: 'idle' | 'telling' | 'telling-again' = 'idle';
   private isOutdated = true;
   private hasFailed = false;
@@ -33,7 +36,7 @@ export class ServerLink {
     };
   }
 
-  /** Forgets the status of a process that has ended. */
+  /** Discards the status of a server process that has exited. */
   refresh(): void {
     if (this.run === this.server.run) return;
     this.run = this.server.run;
@@ -41,7 +44,10 @@ export class ServerLink {
     this.isOutdated = true;
   }
 
-  /** Sends an instruction if it has any content, or the status may be outdated. While another one is under way, the owner is called after that. */
+  /**
+   * Sends an instruction if it has any content, or if the server's status may be outdated. If another instruction is in flight, `onChange`
+   * is called after it instead.
+   */
   tell(instruction: Omit<Instruction, 'runId'>, onTold: () => void): void {
     const { run, status, state } = this;
     const hasContent = Object.values(instruction).some((value) => value !== undefined);
@@ -62,7 +68,9 @@ export class ServerLink {
     });
   }
 
-  /** The callback gets the server's problem with each assignment, or null if it does not answer. */
+  /**
+   * Validates assignments without applying them. The callback gets the server's error for each one, or null if the server does not respond.
+   */
   check(trial: readonly Assignment[], callback: (problems: ServerStatus['problems'] | null) => void): void {
     this.send({ runId: '', trial }, (answer) => callback(answer?.problems ?? null));
   }
@@ -88,7 +96,10 @@ export class ServerLink {
     );
   }
 
-  /** The first try after a failure comes at once, and further ones with the member's reconciliations. The part logs why its server does not answer. */
+  /**
+   * The first retry after a failure is immediate, and further ones follow the member's reconciliations. `ServerProcess` logs why the server
+   * does not respond.
+   */
   private fail(): void {
     this.state = 'idle';
     this.isOutdated = true;

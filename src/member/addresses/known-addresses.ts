@@ -1,6 +1,6 @@
 /**
- * The last addresses of all members' names. The member keeps them in its folder, for its parts and for its own next start. So
- * neither a failover nor a restart needs a name server. A `--proxy-only` does the same.
+ * Caches the resolved addresses of all members' names in the data directory, for the member's components and its next start. So neither a
+ * failover nor a restart needs DNS. A `--proxy-only` sidecar does the same.
  */
 import { join } from 'node:path';
 import { Addresses, ADDRESSES_FILE } from '../../instance/launch/member-files.js';
@@ -22,8 +22,8 @@ export class KnownAddresses {
   private retryAtMs = Infinity;
 
   /**
-   * @param settings null for a proxy that is no member
-   * @param onSaveFailure a member needs none, because it reports a failing disk by itself
+   * @param settings null for a sidecar proxy
+   * @param onSaveFailure a member needs none, because it reports a failing disk anyway
    */
   constructor(
     private readonly platform: Platform,
@@ -37,14 +37,17 @@ export class KnownAddresses {
     platform.network.useAddressBook?.(this.addresses);
   }
 
-  /** The addresses that other machines can use too. The member's own name may lead elsewhere here. */
+  /**
+   * The cached addresses that are valid on other machines too. The member's own name is left out, because it may resolve differently on
+   * this machine.
+   */
   get shared(): NonNullable<Report['addresses']> {
     return [...this.addresses.byName].filter(([host]) => !this.ownNames.map(hostOf).includes(host));
   }
 
   /**
-   * Looks the names up when a member has come or gone. Steady look-ups would keep a process for them alive.
-   * @param visitors a new member counts before the others have it on their lists
+   * Resolves the names when a member has appeared or disappeared. Periodic lookups would keep a resolver process alive.
+   * @param unlistedMembers new members that are not in the other members' lists yet
    */
   follow(contacts: Contacts, visitors: readonly MemberName[] = []): void {
     const { network, clock } = this.platform;
@@ -60,7 +63,8 @@ export class KnownAddresses {
       network.resolve(host, (error, _first, isLastKnown, found) => {
         if (error !== null || isLastKnown) this.retryLater();
         if (error !== null) return this.borrow(host, contacts);
-        // A slow name server is always late, so its answers arrive only as the last known ones.
+        // Last known addresses are stored too, because a slow DNS server always misses the timeout, and its results arrive only in that
+        // form.
         const last = this.addresses.lastAddresses(host) ?? [];
         if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
         this.pointAtThisMachine();
@@ -74,7 +78,7 @@ export class KnownAddresses {
     return this.settings === null ? [] : [this.settings.self];
   }
 
-  /** A new member may never have resolved a name. Then it takes the addresses that another member knows. */
+  /** Uses the addresses that another member has for a name, because a new member may never have resolved it. */
   private borrow(host: string, contacts: Contacts): void {
     const [, found = []] =
       [...contacts.values()]
@@ -85,7 +89,7 @@ export class KnownAddresses {
     this.save();
   }
 
-  /** Lets the proxy and the page reach their own member directly, if its name leads elsewhere on this machine or to a NAT. */
+  /** Lets the proxy and the dashboard reach their own member directly, if its name resolves to another local address or to a NAT. */
   private pointAtThisMachine(): void {
     const { addresses, settings } = this;
     if (settings === null) return;

@@ -18,15 +18,16 @@ const WILDCARDS = [
 export interface NameFacts {
   /** The addresses that the member's name has on this machine. */
   readonly addresses: readonly string[];
-  /** Those of them on which this machine can listen. */
+  /** The subset of `addresses` on which this machine can listen. */
   readonly local: readonly string[];
-  /** Another member is not on this machine's loopback. */
+  /** Whether any other member has an address that is not a loopback address. */
   readonly hasRemoteMember: boolean;
 }
 
 /** The addresses to listen on without `--bind`, IPv4 first. */
 export function hostsForName({ addresses, local, hasRemoteMember }: NameFacts): string[] {
-  // Debian gives a machine's own name 127.0.1.1, and Fedora a link-local address. The others know it by other addresses.
+  // Debian maps a machine's own name to 127.0.1.1, and Fedora to a link-local address. Other members reach the machine at different
+  // addresses, so it listens on all.
   if (hasRemoteMember && addresses.some((address) => isLoopbackHost(address) || isLinkLocal(address)))
     return WILDCARDS.map(({ wildcard }) => wildcard);
   return WILDCARDS.flatMap(({ family, wildcard }) => {
@@ -34,7 +35,7 @@ export function hostsForName({ addresses, local, hasRemoteMember }: NameFacts): 
       (address) => addressFamily(address) === family && !isLinkLocal(address),
     );
     const own = inFamily.filter((address) => local.includes(address));
-    // An address that is not on this machine is that of a NAT, which may pass connections to any address here.
+    // An address that is not on this machine belongs to a NAT, which may forward connections to any local address.
     return own.length === 0 && inFamily.some((address) => !isLoopbackHost(address)) ? [wildcard] : own;
   });
 }

@@ -27,8 +27,8 @@ export function readMembersFile(
 }
 
 /**
- * Returns a function that gives the present list. A member that the file drops keeps its former list, because the others decide
- * when they can spare it (decisions/departure.ts).
+ * Returns a function that gives the current member list. A member that is removed from the file keeps its previous list, because the other
+ * members decide when it may leave (decisions/departure.ts).
  * @throws ServeError
  */
 export function watchMembersFile(

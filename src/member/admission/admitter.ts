@@ -1,4 +1,7 @@
-/** Applies decisions/admission.ts: asks where an original would be, and records a new name or a separation in the folder. */
+/**
+ * Applies decisions/admission.ts: probes the addresses at which the original of a copied data directory would run, and records a new name
+ * or a separation in the data directory.
+ */
 import { formatAddress } from '../../client/address.js';
 import type { Logger } from '../../base/log/logger.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
@@ -35,17 +38,17 @@ export interface AdmitterContext {
 }
 
 export class Admitter {
-  /** The reason why the parts do not run. */
+  /** Why the member's components must not run; null if nothing is known against it. */
   objection: Objection | null = null;
   notes: readonly Note[] = [];
-  /** The member's own name and its former addresses. */
+  /** Probes the member's own name and its former addresses, to detect a clone or an original that is still running. */
   readonly ownPlaces: Peers;
   private readonly conditions: ConditionTimer<'clone'>;
   private formerPlaces: readonly MemberName[];
-  /** The names of a folder whose release has not saved them. */
+  /** The member list according to the configuration files, for a data directory whose release did not save that list. */
   private readonly namesInParts: readonly MemberName[];
   private mustBeReached: boolean;
-  /** The former name, if the group has separated by itself in this run. */
+  /** The member's former name, if this process has automatically separated the group from its original. */
   private original: MemberName | null = null;
 
   constructor(
@@ -69,13 +72,13 @@ export class Admitter {
     this.namesInParts = namesInPartsOf(folder);
   }
 
-  /** The members to ask besides those of the present list. */
+  /** The members to probe besides those of the current list. */
   get formerNames(): readonly MemberName[] {
     const { name, names = this.namesInParts } = this.context.folder.state;
     return [...new Set([name, ...names])];
   }
 
-  /** Whether a member without parts may start them now. */
+  /** Whether the member is admitted to its group, and so may start its servers and proxy now. */
   admits(groupView: GroupView): boolean {
     const { folder, settings } = this.context;
     if (folder.pending !== null) return false;
@@ -107,7 +110,7 @@ export class Admitter {
     return true;
   }
 
-  /** Whether a member with parts may keep them. */
+  /** Whether the member is still admitted to its group, and so may keep its servers and proxy running. */
   keeps(groupView: GroupView): boolean {
     const found = objectionTo(this.factsIn(groupView));
     const isClone = this.conditions.hasHeld('clone', found?.kind === 'clone', REPORT_EXPIRY_MS);
@@ -129,7 +132,7 @@ export class Admitter {
     return this.objection === null;
   }
 
-  /** `vedette group separate`. Returns the reason against it, or null. */
+  /** `vedette group separate`. Returns the reason for a refusal, or null. */
   separateByOrder(groupView: GroupView): string | null {
     const facts = this.factsIn(groupView);
     if (this.objection === null && facts.savedName === facts.own.name)
@@ -160,9 +163,9 @@ export class Admitter {
   }
 
   /**
-   * Members that separate at the same time arrive at the same secret.
-   * @param separated the group of a member that has gone first
-   * @returns the problem, or null
+   * Turns copied data directories into a separate group. Members that separate concurrently derive the same new secret.
+   * @param separated the new group, if another member has separated first
+   * @returns the error, or null
    */
   private separate(facts: AdmissionFacts, separated: SeparatedGroup | null): string | null {
     const { folder, settings, machine, log } = this.context;
@@ -213,7 +216,7 @@ export class Admitter {
 
 function namesInPartsOf(folder: Folder): MemberName[] {
   const { group } = folder.state;
-  // The sentinel of a single member also knows those that are about to join.
+  // A group of one is skipped, because its sentinel file also lists members that are only about to join.
   if (group === null || group.size.quorum === 1) return [];
   const monitored = folder.savedConfig('sentinel').flatMap(([first, option, , host, port]) => {
     const kind = option === 'known-sentinel' ? 'sentinel' : 'server';

@@ -1,7 +1,7 @@
 /**
- * The file of volume-generations.ts. It changes each second under load, and a replacement would commit the file system's journal
- * twice, which delays the server's fsyncs. So the file has two slots of the same size, which are overwritten in turn. Each is a
- * line with a checksum, JSON and blanks. A power failure can tear only the slot that is being written.
+ * The file of volume-generations.ts. It changes every second under load, and replacing it would commit the file system's journal twice,
+ * which delays the server's fsyncs. So the file has two slots of equal size, which are overwritten alternately. Each slot is one line with
+ * a checksum, JSON and padding. A power failure can tear only the slot that is being written.
  */
 import * as v from 'valibot';
 import { count, hex, parseJson } from '../../base/platform/json-shapes.js';
@@ -9,16 +9,16 @@ import type { Platform } from '../../base/platform/platform.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { textIn } from '../directory/server-files.js';
 
-/** The slots share no block. */
+/** Slots are padded to this size, so that they share no disk block. */
 const BLOCK_BYTES = 4096;
 const CHECKSUM_LENGTH = 16;
 
-/** By the ids of the members, this one included. */
+/** The volume generation of each member, including this one, by member id. */
 export type Generations = Readonly<Record<string, number>>;
 const generationsShape = v.record(hex, count);
 
 export class GenerationsFile {
-  /** 0 unless this process has written the whole file, and no write has failed since. */
+  /** The size of one slot; 0 unless this process has written the entire file, and no write has failed since. */
   private slotBytes = 0;
   private nextSlot = 0;
 
@@ -27,7 +27,10 @@ export class GenerationsFile {
     readonly path: string,
   ) {}
 
-  /** Null if no slot is intact. Generations only grow, so the higher of two is the later. @throws the system's error */
+  /**
+   * Merges both slots by taking the higher generations, because generations only grow. Returns null if neither slot is intact.
+   * @throws the system's error
+   */
   read(): Generations | null {
     const text = textIn(this.platform.disk, this.path);
     if (text === null) return {};
@@ -46,7 +49,7 @@ export class GenerationsFile {
     this.platform.disk.replaceFileSync(this.path, Buffer.concat([slot, slot]), PRIVATE_FILE_MODE);
   }
 
-  /** One write at a time. */
+  /** The caller must not start a write while another one is in progress. */
   write(generations: Generations, callback: (error: Error | null) => void): void {
     const { disk } = this.platform;
     const slot = this.encode(generations);

@@ -1,4 +1,7 @@
-/** Makes a copied or moved folder that of a separate group: it gets another secret, and forgets the addresses of the original. */
+/**
+ * Turns a copied or moved data directory into that of a separate group: it gets a new secret, and loses the addresses of the original
+ * group.
+ */
 import { formatAddress } from '../../client/address.js';
 import { asWord } from '../../base/resp/ascii.js';
 import type { AdmissionFacts } from '../decisions/admission.js';
@@ -7,7 +10,7 @@ import { isShardedLayout, type Layout, type ShardedLayout } from '../model/layou
 import { addressOf, nameAt, type MemberName, type PortKind } from '../model/member-list.js';
 import type { Group } from '../model/report.js';
 
-/** The host of a former member without a successor. No name server knows this domain. */
+/** The host name given to a former member that has no successor. The domain never resolves. */
 const NOWHERE = 'separated.invalid';
 const VOTER = /^([0-9a-f]{40})@(.*):(\d+)$/;
 const VOTER_PORTS: readonly PortKind[] = ['server', 'peers'];
@@ -24,7 +27,7 @@ export function renamingIn({ own, savedName, formerNames, contacts }: AdmissionF
     if (formerName !== undefined && names.includes(name) && !pairs.has(formerName))
       pairs.set(formerName, name);
   }
-  // The servers know each other by their ids, so a wrong guess only asks at the wrong address.
+  // Guesses the remaining pairs. A wrong guess only causes requests to the wrong address, because the servers identify each other by id.
   const unpaired = formerNames.filter((name) => !pairs.has(name) && !names.includes(name));
   const unused = silent.filter((name) => !formerNames.includes(name));
   for (const [index, name] of unpaired.slice(0, unused.length).entries()) pairs.set(name, unused[index]);
@@ -67,7 +70,10 @@ function renamedShards(layout: ShardedLayout, rename: Renaming): ShardedLayout {
   };
 }
 
-/** A second call changes nothing, so a crash in between does no harm. @throws the system's error */
+/**
+ * Removes the original group's addresses from a server's files. Idempotent, so it can be repeated after a crash.
+ * @throws the system's error
+ */
 export function forgetOriginal(folder: ServerFiles, rename: Renaming): void {
   for (const kind of ['server', 'sentinel'] as const) {
     const lines = folder
@@ -79,7 +85,7 @@ export function forgetOriginal(folder: ServerFiles, rename: Renaming): void {
   folder.rewrite(folder.nodesPath, withoutNodeAddresses);
 }
 
-/** Null for a line that the part learns again. */
+/** A configuration line with the new member names; null for a line that the component will learn again. */
 function renamedLine(words: readonly string[], rename: Renaming): readonly string[] | null {
   const [first, option] = words;
   if (first === 'sentinel' && option.startsWith('known-')) return null;
@@ -94,7 +100,8 @@ function renamedLine(words: readonly string[], rename: Renaming): readonly strin
 
 function renamedVoters(text: string, rename: Renaming): string {
   const revive = (key: string, value: unknown): unknown => {
-    // The list has the former names. The record gets a new one when all members have declared theirs.
+    // Drops the stored member list, because it has the old names. The membership record gets a new list when all members have declared
+    // theirs.
     if (key === 'local' || key === 'list') return undefined;
     const [, id, host, port] = VOTER.exec(typeof value === 'string' ? value : '') ?? [];
     if (id === undefined) return value;
@@ -107,13 +114,16 @@ function renamedVoters(text: string, rename: Renaming): string {
   try {
     return `${JSON.stringify(JSON.parse(text, revive), null, 2)}\n`;
   } catch (error) {
-    // No server starts with a damaged file.
+    // A corrupt file can stay as it is, because no server starts with it.
     if (error instanceof SyntaxError) return text;
     throw error;
   }
 }
 
-/** The bus of a cluster has no password. The nodes keep their ids and slots, and their members let them meet again. */
+/**
+ * Removes the addresses from nodes.conf, because the cluster bus has no password to keep the copies away from the original nodes. The nodes
+ * keep their ids and slots, and their members send CLUSTER MEET again.
+ */
 function withoutNodeAddresses(text: string): string {
   return text.replace(
     /^([0-9a-f]{40}) [^ ,]*,?[^ ,]*(\S*) (\S+)/gm,

@@ -1,10 +1,10 @@
 /**
- * Notices that this member's volume was rolled back. A snapshot of a block device keeps every file's identity, so the files alone
- * look intact, and their server would vote as one that has all writes that it has acknowledged.
+ * Detects that this member's volume was rolled back. A snapshot of a block device preserves every file's identity, so the files look
+ * intact, and their server would vote as if it had all writes that it has acknowledged.
  *
- * So a member counts the *generations* of its volume: one more for each heartbeat in which its servers have taken writes or votes.
- * It names a generation only when that is on disk, and its peers store the highest that they have heard. A member that hears of
- * a higher one than its own has lost what it had written. A crash can cause no false alarm.
+ * So a member counts the *generations* of its volume: one more for each heartbeat interval in which its servers have stored writes or
+ * votes. It announces a generation only when that is on disk, and its peers store the highest that they have seen. If a peer remembers a
+ * higher generation than the volume has, the volume has lost data. A crash cannot cause a false alarm.
  */
 import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
@@ -15,15 +15,21 @@ import type { Contacts } from '../model/contact.js';
 import { GenerationsFile, type Generations } from './generations-file.js';
 
 const FILE = 'generations.txt';
-/** Departed members are forgotten when more than so many are known. */
+/** Departed members are forgotten when more than this many members are known. */
 const MAX_MEMBERS = 1000;
-/** A peer that is away may remember a later generation, which must not cause a second alarm. */
+/**
+ * After a rollback the generation jumps by this much, because an absent peer may remember a later generation, which must not cause a second
+ * alarm.
+ */
 const UNKNOWN_GENERATIONS = 1_000_000_000;
 
 export class VolumeGenerations {
-  /** For the heartbeats. It is 0 before this process has written the file, because an earlier one may not have synced it. */
+  /**
+   * The generation that heartbeats announce. It is 0 until this process has written the file, because an earlier process may not have
+   * synced it.
+   */
   own = 0;
-  /** What the file has. Null if it is damaged, which shows no rollback. */
+  /** The generations on disk. Null if the file is corrupt, which is not treated as a rollback. */
   private saved: Generations | null;
   private readonly known: Map<string, number>;
   private readonly file: GenerationsFile;
@@ -42,17 +48,20 @@ export class VolumeGenerations {
     this.known = new Map(Object.entries(this.saved ?? {}));
   }
 
-  /** For the answer to that member. */
+  /** The highest generation seen of a member's volume, for the response to that member. */
   generationOf(memberId: string | undefined): number | undefined {
     return memberId === undefined ? undefined : this.known.get(memberId);
   }
 
-  /** Whether a peer has heard a later generation of this volume than it has. */
+  /** Whether a peer remembers a later generation of this volume than the volume itself has. */
   isRolledBack(contacts: Contacts): boolean {
     return this.saved !== null && this.rememberedBy(contacts) > (this.saved[this.folder.state.id] ?? 0);
   }
 
-  /** Makes the servers, which must not run, start as with copied files: they vote as recovering ones. @throws the system's error */
+  /**
+   * Marks the servers' files as copied, so that the servers vote as recovering ones at their next start. They must not be running.
+   * @throws the system's error
+   */
   distrustFiles(contacts: Contacts): void {
     const { folder } = this;
     for (const files of [folder, ...(folder.state.shards ?? []).map((shard) => folder.filesOf(shard))])
@@ -83,7 +92,7 @@ export class VolumeGenerations {
     if (this.isDirty && !this.isWriting) this.write();
   }
 
-  /** A write in progress could replace the file after {@link distrustFiles}. */
+  /** Whether no write is in progress. {@link distrustFiles} must wait for that, because the write could replace its file. */
   get isIdle(): boolean {
     return !this.isWriting;
   }

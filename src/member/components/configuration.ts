@@ -56,12 +56,12 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
     'appendfsync always',
     'consistency-check-interval 86400',
     ...stallLines(settings),
-    // Replicas that are slow, but not slow enough for a failover, must be able to confirm.
+    // The timeout lets replicas acknowledge that are slow, but not slow enough to cause a failover.
     `min-replicas-acknowledge-timeout ${Math.max(settings.downAfterMs, ELECTION_MS) + ELECTION_MS}`,
-    // A shard without a master must not stop the others.
+    // A shard without a master must not stop the other shards.
     ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
     ...commonLines(settings),
-    // The next start compares them with those of `--config`.
+    // The AOF's names are written out, so that the next start can compare them with those of `--config`.
     `appenddirname ${word(dirname(config.manifestFile))}`,
     `appendfilename ${word(config.oldLogFile)}`,
     ...(config.path === null ? [] : [`include ${word(config.path)}`]),
@@ -76,10 +76,14 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
   ];
 }
 
-/** The proxies must know a stalled command before the failover. Other clients wait for its end instead of getting BUSY. */
+/**
+ * The directives for stalled commands. The proxies must learn of such a command before the failover, and other clients wait for its end
+ * instead of getting BUSY.
+ */
 function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): string[] {
   const limitMs = Math.max(downAfterMs, busyTimeoutMs);
-  // At that limit a group of two restarts its master, but only a larger one can elect another.
+  // At the busy timeout even a group of two restarts its master. Without that timeout only a larger group can recover, by electing another
+  // master.
   const holdsClients = list.names.length > (busyTimeoutMs > 0 ? 1 : 2);
   return [
     `watchdog-period ${Math.min(LONGEST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
@@ -148,7 +152,7 @@ function roleLines({ settings, users }: ConfigurationFacts, role: ServerRole): s
   ];
 }
 
-/** The port for Sentinel clients has the users and the settings of a sentinel. Its member listens for it. */
+/** The configuration of the Sentinel port, which has the users and settings of a sentinel. The member process listens on that port. */
 export function sentinelPortLines({ settings, users, passwordHashes }: ConfigurationFacts): string[] {
   const { port } = addressOf(settings.self, 'sentinel');
   return [
@@ -160,8 +164,8 @@ export function sentinelPortLines({ settings, users, passwordHashes }: Configura
 }
 
 /**
- * A node that is listed by a name cannot know whether the others reach its one IPv4 address. So it connects from that address
- * and announces none. The others then see the address itself, or that of its NAT.
+ * A node that is listed by host name cannot know whether other nodes reach its only IPv4 address. So it connects from that address and
+ * announces none, and the other nodes see either that address or that of its NAT.
  */
 function mayBeBehindNat(settings: MemberSettings): boolean {
   const [host, ...others] = bindHostsOf(settings);
@@ -172,7 +176,7 @@ function mayBeBehindNat(settings: MemberSettings): boolean {
   );
 }
 
-/** The lines that `--config` may override. The notices of a part are details for its member, which tells of the group itself. */
+/** The lines that `--config` may override. By default a server logs only warnings, because its member logs the events of the group. */
 function commonLines(settings: MemberSettings): string[] {
   const { logLevel, tlsFiles, bindHost } = settings;
   return [

@@ -1,4 +1,7 @@
-/** Asks whether a server is the master at this moment. A durable master answers a read only while no other one can have been elected. */
+/**
+ * Checks whether a server is the master right now. It sends a read, because a durable master replies to reads only while no other master
+ * can have been elected.
+ */
 import type { ClientConnection } from '../../client/connection.js';
 import { LEAD_PROOF_TIMEOUT_MS } from '../times.js';
 

@@ -52,7 +52,10 @@ export function startGroupProxy(
   return proxy;
 }
 
-/** The nodes that a proxy asks for the others. Two on each machine, so that it starts while any one shard is down. */
+/**
+ * The seed nodes from which a proxy discovers the cluster. There are two on each machine, so that the proxy can start while any one shard
+ * is down.
+ */
 export function clusterSeeds(list: MemberList, group: Group): HostAndPort[] {
   const layout = shardedLayoutOf(group);
   const serversOf = (name: MemberName): HostAndPort[] =>
@@ -70,8 +73,8 @@ export function failuresTo(onFailure: (error: ServeError) => void): (error: Prox
 }
 
 /**
- * @param self gives the port; it is asked first if it is a member
- * @param owner a proxy without a member of its own searches the servers while no member pushes the master
+ * @param self determines the client port; if it is a member, the proxy queries it first
+ * @param owner a sidecar (`front`) searches the servers itself while no member pushes the master's address
  */
 export function createGroupProxy(
   machine: ProxyMachine,
@@ -109,7 +112,7 @@ export function createGroupProxy(
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
       isToldMaster: true,
-      // The members' own password derives from the secret of the group whose id they have reported.
+      // The members' proxy password derives from the group's secret, so a successful login proves that a server belongs to the group.
       isLoginExclusive: aclUser === undefined,
       mayBeDormant: owner === 'member' && isSharded(list),
       durableServers: owner === 'front' ? servers : undefined,
@@ -129,13 +132,14 @@ export function createGroupProxy(
       maxClients: limits.proxyClients,
       maxTotalBytes: limits.proxyBytes,
       firstReservedDescriptor: limits.firstReservedDescriptor,
-      // When all members stop together, the commands in flight get no master any more.
+      // Limits the shutdown, because commands in flight never get a master when all members stop together.
       shutdownTimeoutMs: COMMAND_TIMEOUT_MS,
-      // A directive of one machine still goes to each node.
+      // The members replicate changes of group-wide users and settings. A per-machine directive is still sent to each node.
       isSpreadByNodes: (args) =>
         shareOfGroup(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
       renewLogin: (login) => users.renewedLogin(login),
-      // A group without a password listens only on loopback, and any other one is open only on request.
+      // Protected mode is not needed, because a group without a password listens only on loopback, and any other group is open to clients
+      // only on request.
       protectedMode: false,
       ...proxy,
     },
@@ -143,7 +147,7 @@ export function createGroupProxy(
   );
 }
 
-/** A server that is stuck cannot tell the proxies which command it is running, so its member does. */
+/** Notifies the proxy of stalled and busy servers, because a stuck server cannot report its running command itself. */
 export function tellSlowServers(proxy: Proxy | null, servers: Routing['slowServers']): void {
   for (const { name, nodeId, stall, isBusy } of servers) {
     const address = nodeId === undefined ? addressOf(name, 'server') : proxy?.addressOfNode(nodeId);

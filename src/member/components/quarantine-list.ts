@@ -1,11 +1,14 @@
-/** The calls that have stalled this member's server for too long. Its report carries them to all servers until they expire. */
+/**
+ * The commands that have stalled this member's server for too long. The member's report carries them to all servers, which refuse them
+ * until they expire.
+ */
 import type { QuarantinedCall } from '../../instance/administration/protocol.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import { hasReached, type Deadlines } from '../model/schedule.js';
 import type { MemberSettings } from '../model/settings.js';
 import { MIN_QUARANTINE_MS } from '../times.js';
 
-/** A client that retries for ever blocks the group for at most one part in so many. */
+/** A quarantine lasts this many times the timeout, so a client that retries forever blocks the group for at most a tenth of the time. */
 const DURATION_FACTOR = 10;
 
 export class QuarantineList {

@@ -1,4 +1,7 @@
-/** The server of a member: starts it from a file, sends it commands, reads its view when that changes, and notices its end. */
+/**
+ * A member's server process: starts it from a configuration file, sends it commands, reads its view when that changes, and handles its
+ * exit.
+ */
 import { ClientConnection, type ConnectionOptions } from '../../client/connection.js';
 import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/protocol.js';
 import type { Credentials } from '../../client/credentials.js';
@@ -31,11 +34,13 @@ import { ServerChannel } from './server-channel.js';
 import type { ServerWatch } from './server-watch.js';
 import { readServer, viewCommands, viewFields, type OwnServer } from './views.js';
 
-/** A process that has not answered for so many timeouts in a row is killed, unless it is working. See also server-watch.ts. */
+/** A server is killed after this many consecutive timeouts, unless it is running a slow command. See also server-watch.ts. */
 const MAX_TIMEOUTS = 15;
-/** A server that keeps refusing its member is restarted, because it then gets its users from a new file. */
+/**
+ * A server that keeps refusing its member with these errors is restarted, because it then loads its users from a new configuration file.
+ */
 const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
-/** So many ends within the period end the member. */
+/** The member exits after this many unexplained crashes of its server within `CRASH_WINDOW_MS`. */
 const MAX_EXITS = 5;
 /** The errors of a process that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
@@ -49,13 +54,13 @@ export interface PartContext {
   readonly log: Logger;
   readonly serverWatch: ServerWatch;
   readonly schedule: Deadlines;
-  /** False while the server's files are damaged or its disk fails. */
+  /** False while the server's files are corrupt or its disk is failing. */
   mayStart(): boolean;
-  /** False while its disk fails or its files are gone. Then the process may have the only copy of its data. */
+  /** False while the disk is failing or the server's files are gone. The process may then hold the only copy of its data. */
   hasIntactFiles(): boolean;
   /** The server has exited, or has not started, because it could not write a file. */
   onDiskError(problem: string): void;
-  /** The cores that all servers of the member have used lately. */
+  /** The CPU cores that all servers of the member have used recently. */
   usedCores(): number;
   readonly onChange: () => void;
   readonly onFailure: (error: ServeError) => void;
@@ -73,17 +78,17 @@ type State =
   | { readonly kind: 'ending'; readonly timers: readonly Timer[]; readonly stopCallbacks: (() => void)[] };
 
 export class ServerProcess {
-  /** The last description that the running process gave. */
+  /** The last view that the running server reported. */
   view: OwnServer | null = null;
-  /** A script keeps the server from describing itself. */
+  /** Whether the server replies BUSY, because a script is running. */
   isBusy = false;
-  /** Counts the starts. It is 0 while no process exists. */
+  /** The number of the current start of the server; 0 while no process exists. */
   run = 0;
   readonly channel = new ServerChannel((takesPush) => this.connect(takesPush));
   private starts = 0;
   private readonly credentials: Credentials;
   private state: State;
-  /** For the commands that may wait for a disk or a peer. It is open only while one is in flight. */
+  /** The connection for commands that may wait for a disk or a peer. It is open only while such a command is in flight. */
   private commands: ClientConnection | null = null;
   private reading: 'no' | 'yes' | 'again' = 'no';
   private retry: Timer | null = null;
@@ -92,10 +97,13 @@ export class ServerProcess {
   private memoryRestartAtMs = -Infinity;
   private progressDueAtMs = Infinity;
   private exitsAtMs: number[] = [];
-  /** By subject: the command that the process has accepted last, or is being sent. */
+  /** For each subject of {@link ensure}: the last command, which the server has accepted or which is in flight. */
   private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
   private lastComplaint = '';
-  /** The member's last password that the process is known to accept. A member that was away skips the steps of a new secret. */
+  /**
+   * The last member password that the server is known to accept. It is needed because a member that was absent skips the steps of a secret
+   * rotation.
+   */
   private acceptedPassword: string | undefined;
 
   constructor(private readonly context: PartContext) {
@@ -104,7 +112,7 @@ export class ServerProcess {
     this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
   }
 
-  /** Null unless the process may be started now. */
+  /** How long the server has been stopped, and whether it crashed. Null unless it may be started now. */
   get rest(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
     const { state, nowMs } = this;
     if (state.kind !== 'stopped' || nowMs < state.notBeforeMs) return null;
@@ -116,12 +124,15 @@ export class ServerProcess {
     return this.state.kind === 'running';
   }
 
-  /** The part of a core that the process has used lately. During a slow command it cannot tell. */
+  /**
+   * The fraction of a CPU core that the server has used recently. During a slow command the server cannot report it, so a full core is
+   * assumed.
+   */
   get usedCores(): number {
     return this.context.serverWatch.isWorking ? 1 : Number(this.view?.info.get('used_cores') ?? 0);
   }
 
-  /** Makes a further connection to the process. */
+  /** Opens another connection to the server. */
   connect(takesPush?: ConnectionOptions['takesPush']): ClientConnection {
     const { platform, network } = this.context.machine;
     const { settings, serverWatch } = this.context;
@@ -143,7 +154,7 @@ export class ServerProcess {
     );
   }
 
-  /** The process has the present passwords, or starts with them. */
+  /** Records that the server has the current passwords, or is starting with them. */
   noteLogins(): void {
     this.acceptedPassword = this.credentials.password;
   }
@@ -170,13 +181,13 @@ export class ServerProcess {
     });
   }
 
-  /** Ends the process with SIGTERM, and calls back when it has ended. */
+  /** Stops the server with SIGTERM, and calls back when it has exited. */
   stop(callback: () => void): void {
     const { state } = this;
     if (state.kind === 'stopped') return callback();
     if (state.kind !== 'running') return void state.stopCallbacks.push(callback);
     const { timers } = this.context.machine.platform;
-    // A server refuses to stop while it writes its first log, as after the load of a snapshot.
+    // SIGTERM is repeated, because a server refuses to stop while it writes its first AOF, as after loading a snapshot.
     const repetition = timers.every(RETRY_MS, () => state.process.kill('SIGTERM'));
     const limit = timers.after(STOP_LIMIT_MS, () => {
       this.context.log.warning(`The server did not exit within ${STOP_LIMIT_MS} ms. Killing it.`);
@@ -188,8 +199,8 @@ export class ServerProcess {
   }
 
   /**
-   * Sends a command unless the running process has accepted the same one for this subject.
-   * Returns whether it has, or whether there is no process.
+   * Sends a command unless the running server has already accepted the same one for this subject. Returns true if the server has accepted
+   * it, or if the server is stopped.
    */
   ensure(subject: string, command: readonly string[]): boolean {
     const sent = { text: command.join(' '), isAccepted: false };
@@ -219,7 +230,7 @@ export class ServerProcess {
     this.commands.ask(command, answer);
   }
 
-  /** Called every `HEARTBEAT_MS`. A server in use replies with its view, because its offset and its load change without a notice. */
+  /** Called every `HEARTBEAT_MS`. Reads the view unless the server is idle, because its offset and its load change without a notice. */
   heartbeat(): void {
     if (this.view === null || this.reading !== 'no') return;
     if (!this.view.isIdle) return this.read();
@@ -233,7 +244,7 @@ export class ServerProcess {
     });
   }
 
-  /** Reads the view now, or after the read in flight. A server without a view is read anyway. */
+  /** Reads the server's view now, or after the read in flight. While there is no view, a timer retries the read anyway. */
   renewView(): void {
     if (this.reading !== 'no') this.reading = 'again';
     else if (this.view !== null) this.read();
@@ -256,9 +267,9 @@ export class ServerProcess {
   }
 
   private takeView(error: Error | null, replies: readonly Reply[], mayRepeat: boolean): void {
-    // A change of the role disconnects all clients. That is no fault of the server.
+    // Retries once, because a role change disconnects all clients, which is not a failure of the server.
     if (error !== null && mayRepeat && !isTimeout(error)) return this.read(false);
-    // A busy server keeps its role, and its member stays ready.
+    // A busy server keeps its last view, so that it keeps its role and its member stays ready.
     if (isTimeout(error) && this.view !== null && this.context.serverWatch.wasBusy) return this.read();
     const { view: former, reading } = this;
     this.reading = 'no';
@@ -273,7 +284,7 @@ export class ServerProcess {
     if (former?.revision !== this.view?.revision) this.context.onChange();
   }
 
-  /** Tells of a load or a copy every few seconds, and so not of a short one. */
+  /** Logs the progress of a load or a full resynchronization every few seconds, so short ones are not logged. */
   private logProgress(replies: readonly Reply[]): void {
     const { nowMs, view } = this;
     const progress = progressIn(view?.info ?? viewFields(replies));
@@ -317,7 +328,10 @@ export class ServerProcess {
     this.stop(() => undefined);
   }
 
-  /** Only a new process gets back the memory that the allocator keeps. The master switches over before it exits. */
+  /**
+   * Restarts a master whose memory is exhausted, because only a new process gets back the memory that the allocator holds. The master
+   * switches over before it exits.
+   */
   private restartIfExhausted(): void {
     const { view, nowMs } = this;
     if (view?.info.get('memory_exhausted') !== '1' || view.shared.master !== null) return;
@@ -329,7 +343,10 @@ export class ServerProcess {
     this.stop(() => undefined);
   }
 
-  /** A silence is only a notice, because this class restarts a process that hangs, and then warns. */
+  /**
+   * Logs a problem unless it was the last one logged. Callers log a timeout only as a notice, because a warning follows if the hung server
+   * is restarted.
+   */
   private complain(text: string, level: 'notice' | 'warning' = 'warning'): void {
     if (text !== this.lastComplaint) this.context.log[level](text);
     this.lastComplaint = text;
@@ -341,10 +358,11 @@ export class ServerProcess {
     const hasCrashed = stopCallbacks.length === 0;
     this.run = 0;
     if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
-    // A client that repeats a fatal command must not end the member.
+    // A crash that a client's command caused is not counted, because a client that repeats the command must not make the member exit.
     const isClientsFault = this.context.serverWatch.onExit();
     if (how === `status ${DISK_ERROR_STATUS}`) this.context.onDiskError('a write of its server has failed');
-    // Nor must a failing disk or damaged files, which are tried again until they are repaired or can be spared.
+    // Crashes from a failing disk or corrupt files are not counted either. The member retries until the files are repaired or can be
+    // replaced.
     const isUnexplained = hasCrashed && !isClientsFault && this.hasUsableFiles();
     this.exitsAtMs = [
       ...this.exitsAtMs.filter((atMs) => atMs > nowMs - CRASH_WINDOW_MS),
@@ -366,7 +384,7 @@ export class ServerProcess {
     try {
       return this.context.mayStart();
     } catch (error) {
-      // The next reconciliation reads them again, and reports that.
+      // The next reconciliation reads the files again, and reports the error.
       if (isSystemError(error)) return false;
       throw error;
     }
@@ -383,7 +401,7 @@ export class ServerProcess {
     this.applied.clear();
   }
 
-  /** A restart loses no acknowledged write if the files have it, or if writes need replicas. */
+  /** Whether a restart would lose no acknowledged write: the files are intact, or replicas have acknowledged each write. */
   private get mayRestart(): boolean {
     return this.context.hasIntactFiles() || (this.context.folder.state.group?.size.acknowledgements ?? 0) > 0;
   }

@@ -1,10 +1,10 @@
 /**
- * Reads the files in which the member's server tells why it does not answer, and kills a server that stays stuck in a command.
- * A watchdog thread in the server writes the name of that command.
+ * Reads the files in which the member's server explains why it does not respond, and kills a server that stays stuck in a command. A
+ * watchdog thread in the server writes the name of that command.
  *
- * A stuck master is killed soon after it has been replaced, or after `--busy-timeout`. Without a busy timeout it is also killed if
- * it cannot be replaced, because all clients wait. Any other stuck server gets longer. One that is replaying writes is spared,
- * because a restart would repeat them. times.ts has the durations.
+ * A stuck master is killed soon after it has been replaced, or after `--busy-timeout`. Without a busy timeout it is also killed if it
+ * cannot be replaced, because all clients are waiting. Any other stuck server gets more time. A server that is replaying writes is not
+ * killed, because a restart would replay them again. times.ts has the durations.
  */
 import { join } from 'node:path';
 import {
@@ -34,7 +34,10 @@ import {
 } from '../times.js';
 import { QuarantineList } from './quarantine-list.js';
 
-/** A write that the master has finished just in time may take longer on a replica, and an election would only wait for it too. */
+/**
+ * A replica gets this many times the busy timeout to replay a write, because a write that the master finished just in time may take longer
+ * there, and an election would have to wait for it anyway.
+ */
 const REPLAY_FACTOR = 2;
 
 export class ServerWatch {
@@ -43,18 +46,18 @@ export class ServerWatch {
   private readonly path: string;
   private readonly pulsePath: string;
   private readonly quarantine: QuarantineList;
-  /** Null unless the server is in the middle of slow work. */
+  /** The last heartbeat of the server's watchdog; null unless the server is in the middle of slow work. */
   private pulse: WorkPulse | null = null;
   private pulsedAtMs = -Infinity;
   private busyAtMs = -Infinity;
   private pulseCount = 0;
-  /** On the wall clock. */
+  /** When the current slow work started, on the wall clock. */
   private workSinceMs = 0;
   private stalledWork: number | undefined;
   private overdueAtMs = Infinity;
   private process: RunningProcess | null = null;
   private wasMaster = false;
-  /** That of the last view, because a stalled server may give none. */
+  /** The term in the server's last view. It is kept because a stalled server may report no view. */
   private term = 0;
   private noticedAtMs = 0;
   private replacedAtMs = Infinity;
@@ -84,12 +87,12 @@ export class ServerWatch {
     return this.elapsedMs < (isReplay ? REPLAY_FACTOR : 1) * busyTimeoutMs + KILL_GRACE_MS;
   }
 
-  /** The server is busy, or was so recently that it may not have answered yet. */
+  /** Whether the server is busy, or was busy so recently that it may not have responded yet. */
   get wasBusy(): boolean {
     return this.platform.clock.monotonicMs() - this.busyAtMs < HEARTBEAT_MS;
   }
 
-  /** Its stall or its slow work has yet to end. */
+  /** Whether the server is still stalled or doing slow work. */
   get isUnsettled(): boolean {
     return this.pulse !== null || this.running !== undefined;
   }
@@ -121,7 +124,7 @@ export class ServerWatch {
     };
   }
 
-  /** Called before each start of the server. The file may be from before a start of the member. */
+  /** Removes the watchdog's files before each start of the server, because they may be left from an earlier run of the member. */
   prepare(): void {
     for (const path of [this.path, this.pulsePath])
       this.useFile(path, () => this.platform.disk.unlinkSync(path));
@@ -148,7 +151,7 @@ export class ServerWatch {
     return true;
   }
 
-  /** Returns whether a command is the cause of the end. */
+  /** Called when the server exits. Returns whether a client's command caused the exit. */
   onExit(): boolean {
     const wasKilled = this.process === null;
     const command = this.read();
@@ -183,7 +186,8 @@ export class ServerWatch {
     if (this.elapsedMs >= (busyTimeoutMs ?? Infinity)) this.overdueAtMs = Math.min(this.overdueAtMs, nowMs);
     const blocksGroup = this.wasMaster && (local?.others.length ?? 0) > 0;
     const mustKill = nowMs >= this.killAtMs(blocksGroup);
-    // With a busy timeout, a master that is replaced earlier has had another fault.
+    // A command is quarantined if it costs the group a server. With a busy timeout, a master that is replaced before that timeout has had
+    // some other fault.
     const costsServer =
       busyTimeoutMs === undefined ? isReplaced || mustKill : this.isOverdue && (blocksGroup || mustKill);
     if (costsServer && this.isWorking) this.quarantine.add(command);
@@ -207,7 +211,7 @@ export class ServerWatch {
     const replacedAtMs = this.replacedAtMs + REPLACED_STALL_MS;
     if (this.settings.busyTimeoutMs === undefined || this.pulse === null)
       return Math.min(replacedAtMs, stuckAtMs);
-    // A master with a suspended script still answers its peers, so only its end starts the failover.
+    // A master with a suspended script still responds to its peers, so the failover starts only when it is killed.
     const overdueAtMs = Math.min(this.overdueAtMs + KILL_GRACE_MS, this.pulsedAtMs + STUCK_MASTER_TIMEOUT_MS);
     return Math.min(replacedAtMs, blocksGroup ? overdueAtMs : Math.max(overdueAtMs, stuckAtMs));
   }
@@ -233,7 +237,7 @@ export class ServerWatch {
     );
   }
 
-  /** Null without the file. The server may remove it at any moment. */
+  /** Returns null if the file does not exist. The server may remove it at any moment. */
   private useFile<Result>(path: string, use: () => Result): Result | null {
     try {
       return this.platform.disk.versionSync(path) === null ? null : use();

@@ -1,4 +1,4 @@
-/** The commands with which a member reads the view of its server, and the meaning of the replies. */
+/** The commands with which a member reads the state (*view*) of its server, and the parsing of their replies. */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { slowLogNewsShape, type SlowLogNews } from '../../instance/administration/slow-log-feed.js';
 import { parseAddress, type HostAndPort } from '../../client/address.js';
@@ -22,10 +22,10 @@ import {
 import type { ServerView, ServerWait } from '../model/report.js';
 
 const MIN_USAGE_STEP_BYTES = 64 * 1024;
-/** A machine without a limit counts as one with this limit. */
+/** For rounding the memory usage, a machine without a memory limit is treated as having this limit. */
 const MAX_USAGE_SCALE_BYTES = 4 * 1024 ** 3;
 
-/** A server's part of the report, and the facts that only its own member needs. */
+/** The state of the local server: its view for the report, and the details that only its own member needs. */
 export interface OwnServer {
   readonly shared: ServerView;
   /** Stays the same while only offsets change. */
@@ -37,7 +37,7 @@ export interface OwnServer {
   readonly record: GroupRecord | null;
   /** The replicas that are connected, by the names that they would have as members. */
   readonly replicas: readonly MemberName[];
-  /** Empty outside a cluster. */
+  /** The nodes in CLUSTER NODES; empty outside a cluster. */
   readonly nodes: readonly NodeView[];
   readonly slowLog: SlowLogNews | null;
 }
@@ -47,7 +47,7 @@ export function viewCommands(isCluster: boolean): string[][] {
   return isCluster ? [view, ['CLUSTER', 'NODES'], ['CLUSTER', 'INFO']] : [view];
 }
 
-/** The fields in the replies, also those of a server that is loading and so has no view. */
+/** The INFO fields in the replies. They are available even while the server is loading and has no view. */
 export function viewFields([viewReply]: readonly Reply[]): InfoFields | undefined {
   return Array.isArray(viewReply) ? infoFields(viewReply[1]) : undefined;
 }
@@ -70,7 +70,7 @@ export function readServer(
   const isMember =
     state === undefined || (count('durable_counts') === 1 && count('durable_members_changing') === 0);
   const isLinkUp = info.get('master_link_status') === 'up';
-  // The link to a machine without power stays up for a minute.
+  // `master_link_status` is not enough, because the link to a machine that has lost power stays up for a minute.
   const lostMaster = (['refused', 'silent'] as const).find((how) => how === info.get('durable_master_lost'));
   const isLinked = isLeading
     ? count('durable_members_connected') >= count('durable_replicas_needed') &&
@@ -137,7 +137,7 @@ export function readInfo(reply: Reply): ServerView | null {
   return readServer([[0, reply]], { list: { isCluster: false } })?.shared ?? null;
 }
 
-/** Undefined if all replicas of this server belong to members. */
+/** The server's replicas that belong to no member; undefined if there are none. */
 export function outsideReplicasOf(
   { info, shared }: OwnServer,
   members: readonly MemberName[],
@@ -186,7 +186,8 @@ export function rangesTextOf(node: NodeView): string {
 }
 
 /**
- * Rounded up by at most 1/64 of itself or of the lowest limit, because each change makes all members reconcile. Undefined unless the server leads.
+ * The memory that a master's data need; undefined for other servers. It is rounded up by at most 1/64 of itself or of the lowest limit,
+ * because each change makes all members reconcile.
  * @param minLimitBytes the lowest limit that the result is compared with
  */
 export function usedBytesIn({ info, shared }: OwnServer, minLimitBytes: number): number | undefined {

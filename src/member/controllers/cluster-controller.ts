@@ -1,4 +1,4 @@
-/** Keeps one node of a cluster in touch with the others, and in its shard of the layout. */
+/** Keeps one cluster node connected to the other nodes, and in the shard that the layout assigns to it. */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { firstSlots } from '../decisions/layout.js';
 import { outageNotes } from '../decisions/outage.js';
@@ -19,14 +19,14 @@ import { keepLogins } from './logins.js';
 import { SlotRecovery } from './slot-recovery.js';
 import { UnprovenNodes } from './unproven-nodes.js';
 
-/** What differs between the node of a `--cluster` member and the server of one of a member's shards. */
+/** The behavior that differs between a node under `--cluster` and a shard's server under `--shards`. */
 export interface NodePlacement {
-  /** The node has had slots, or has followed a master. */
+  /** Whether the node has ever owned slots or replicated from a master. */
   readonly wasPlaced: boolean;
   notePlaced(): void;
-  /** Whether the node may begin to copy the shard's master now. */
+  /** Whether the node may start a full resynchronization from the shard's master now. */
   mayCopy(shard: ShardView): boolean;
-  /** Makes the node the master where the layout asks for that. */
+  /** Makes the node the master if the layout calls for that. */
   reconcile(local: LocalView, server: ServerProcess): Note[];
 }
 
@@ -69,7 +69,7 @@ export class ClusterController implements Controller {
     const { groupView, own, shard } = local;
     const { layout } = groupView.group;
     const placementNotes = this.placement.reconcile(local, server);
-    // A server that is leaving its shard is like a spare.
+    // A server that is leaving its shard is treated as a spare.
     const isMember = shard.members.includes(own.name);
     const { view } = server;
     const connected = new Set(view?.nodes.filter(({ isConnected }) => isConnected).map(({ id }) => id));
@@ -85,7 +85,7 @@ export class ClusterController implements Controller {
       context.settings.downAfterMs + PEER_TIMEOUT_MS,
     );
     const isOnlyLoss = holders.length + 1 >= shard.members.length;
-    // An empty node must not stand in for its predecessor while the shard may still fail over, or if too many are empty.
+    // An empty node must not replace its predecessor while the shard may still fail over, or if too many of the shard's nodes are empty.
     const mayStart =
       context.serverFiles.hasNodesFile ||
       (groupView.hasAskedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
@@ -135,14 +135,17 @@ export class ClusterController implements Controller {
       const { network, platform } = this.context.machine;
       const ports = shard === undefined ? [port] : [port, port + SHARD_BUS_OFFSET];
       network.resolve(host, (error, first, _isLastKnown, all) => {
-        // The node may listen on only one of its addresses, so the attempts differ.
+        // Each attempt picks a random address, because the node may listen on only one of its addresses.
         const address = all.length > 1 ? all[platform.random.integer(all.length)] : first;
         if (error === null) this.server.order(['CLUSTER', 'MEET', address, ...ports.map(String)]);
       });
     }
   }
 
-  /** When all listed members are there, a silent node without slots is that of a lost disk, of a member that has left, or a stranger. */
+  /**
+   * Sends CLUSTER FORGET for unreachable nodes without slots, once all listed members are up. Such a node belonged to a lost disk, to a
+   * member that has left, or to no member.
+   */
   private forgetStaleNodes({ groupView }: LocalView, view: OwnServer): void {
     const { nodes } = view;
     const isWhole = (): boolean =>
@@ -152,12 +155,13 @@ export class ClusterController implements Controller {
       ({ id, slots, flags, isConnected }) =>
         id !== ownMaster &&
         slots.length === 0 &&
-        // A link that waits for a proof is shown as connected.
+        // The failure flags matter too, because CLUSTER NODES shows a link as connected while it waits for authentication.
         (!isConnected || flags.has('fail?') || flags.has('fail')) &&
         !flags.has('handshake') &&
         !groupView.servers.some((server) => server.view?.node?.id === id),
     );
-    // A FORGET of a dead master with slots would spread, and that shard would get no votes.
+    // Waits until the owners of all slots are known, because a FORGET of a dead master with slots would spread, and its shard would get no
+    // votes.
     if (
       !this.conditions.isDue(
         'stale nodes',
@@ -212,7 +216,7 @@ export class ClusterController implements Controller {
   }
 }
 
-/** A new node never learns the slots of a dead master. */
+/** Whether the node knows the owner of every slot. A new node never learns the slots of a dead master. */
 function knowsAllOwners({ info }: OwnServer): boolean {
   return Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
 }

@@ -1,4 +1,7 @@
-/** The work of a member that has a group. It differs between a Sentinel group and a cluster. */
+/**
+ * The interface of a controller, which starts and configures one server of a member that has a group. Plain groups and clusters have
+ * different controllers. supervision/servers.ts has the overview.
+ */
 import type { Proxy } from '../../proxy/proxy.js';
 import type { FileUsers } from '../access/file-users.js';
 import type { Ledger } from '../access/ledger.js';
@@ -14,7 +17,7 @@ import type { Witness } from './witness.js';
 export interface ControllerContext extends PartContext {
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
-  /** Null for a witness. */
+  /** The member's proxy; null for a witness. */
   proxy(): Proxy | null;
   configurationFacts(): ConfigurationFacts;
   answeredAtMs(name: MemberName): number | null;
@@ -22,11 +25,11 @@ export interface ControllerContext extends PartContext {
 
 /** The result of one reconciliation of the group. */
 export interface Condition {
-  /** The parts run, and the member does its share. */
+  /** The components run, and the server does its job in the group. */
   readonly works: boolean;
-  /** The other members know that, too. So the next one may be stopped. */
+  /** The other members have seen that this server works, so a rollout may stop the next member. */
   readonly isAcknowledged: boolean;
-  /** The parts accept and use the present passwords. */
+  /** The components accept and use the current passwords. */
   readonly hasLogins: boolean;
   readonly notes: readonly Note[];
 }
@@ -34,24 +37,27 @@ export interface Condition {
 export type ControllerReport = Pick<ServerReport, 'hasData' | 'view'> & Pick<Report, 'onlyJob' | 'sentinel'>;
 
 export interface Controller {
-  /** Null for a witness. */
+  /** The server process; null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
-  /** Null outside a cluster. */
+  /** Recovers slots after `accept-loss`; null outside a cluster. */
   readonly recovery: SlotRecovery | null;
   describe(): ControllerReport;
-  /** Whether all processes run and answer. */
+  /** Whether all of the controller's components run and respond. */
   readonly hasAllParts: boolean;
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(): void;
-  /** Tells the proxy and Sentinel clients who leads. In a cluster they ask the nodes. */
+  /** Notifies the proxy and Sentinel clients of the current master. Absent in a cluster, where clients query the nodes. */
   followLeader?(local: LocalView): void;
-  /** Starts the parts that do not run, and corrects their settings. */
+  /** Starts the components that are not running, and corrects their settings. */
   reconcile(local: LocalView): Condition;
-  /** Makes this member's data the group's. The callback gets the reason against it, or null. @param lostSlots those that the operator has given up */
+  /**
+   * Makes this member's data the group's data. The callback gets the reason for a refusal, or null.
+   * @param lostSlots the slots whose loss the operator has accepted
+   */
   acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void;
-  /** Ends the server. A master hands over first. */
+  /** Stops the server. A master switches over first. */
   stop(callback: () => void): void;
-  /** Ends the rest, after the proxy has stopped. */
+  /** Closes the remaining components, after the proxy has stopped. */
   close?(): void;
 }

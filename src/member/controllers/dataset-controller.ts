@@ -1,4 +1,7 @@
-/** Keeps this member's copy of the group's identity: starts branches, takes those of the others, and hands the label to the servers. */
+/**
+ * Maintains this member's copy of the dataset's identity: starts branches, adopts those of other members, and passes the label to the
+ * servers.
+ */
 import type { Logger } from '../../base/log/logger.js';
 import { parseJson } from '../../base/platform/json-shapes.js';
 import type { Platform } from '../../base/platform/platform.js';
@@ -29,7 +32,7 @@ interface Change {
 
 export class DatasetController {
   private changes: Change[] = [];
-  /** The datasets that sidecars expect instead of this one, and when one has last said so. */
+  /** The datasets that sidecars expect instead of this group's, each with the time when a sidecar last reported it. */
   private readonly expectations = new Map<string, number>();
 
   constructor(
@@ -44,7 +47,7 @@ export class DatasetController {
     return [...this.expectations.keys()].sort();
   }
 
-  /** A sidecar repeats this with each heartbeat. */
+  /** Records that a sidecar expects another dataset. The sidecar repeats this with each heartbeat. */
   noteExpectation(id: string): void {
     const { expectations, schedule } = this;
     const isNew = !expectations.has(id);
@@ -53,13 +56,13 @@ export class DatasetController {
     if (isNew) schedule.onEvent();
   }
 
-  /** An operator has given up data. */
+  /** Starts a new branch, because an operator has accepted a loss of data. */
   noteLoss(onSaved: () => void): void {
     const id = this.newId();
     this.change((identity) => ({ ...identity, label: labelAfterLoss(identity.label, id) }), onSaved);
   }
 
-  /** `vedette group start-empty`, for a withheld group. The sidecars of the data that it gives up may follow. */
+  /** `vedette group start-empty`, for a withheld group. Sidecars that have served the abandoned dataset may then serve this group. */
   startEmpty(groupView: GroupView, onSaved: () => void): void {
     const origins = presentSigns(groupView).flatMap(({ origin }) => origin ?? []);
     const id = this.newId();
@@ -70,7 +73,7 @@ export class DatasetController {
     }, onSaved);
   }
 
-  /** `vedette group adopt-sidecars`. Returns false if none waits. */
+  /** `vedette group adopt-sidecars`. Returns false if no sidecar is refusing the group. */
   adoptSidecars(groupView: GroupView, onSaved: () => void): boolean {
     const ids = awaitedIn(groupView);
     if (ids.length > 0) this.change((identity) => withReplaced(identity, ids), onSaved);
@@ -119,7 +122,7 @@ export class DatasetController {
     });
   }
 
-  /** A member of 0.6.0 keeps no branches, and is not waited for. */
+  /** Lets a restore continue when a majority has stored its branch. A member of 0.6.0 stores no branches, and is not waited for. */
   private confirmRestore({ all, list }: GroupView, server: ServerProcess): void {
     const branch = restoreRequestOf(server)?.branch;
     if (branch === undefined || this.folder.identity.label.branch.base !== branch) return;

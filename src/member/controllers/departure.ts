@@ -1,4 +1,4 @@
-/** Applies decisions/departure.ts, and keeps a member out that has left. */
+/** Applies decisions/departure.ts, and prevents a member that has left the group from starting its components again. */
 import type { Logger } from '../../base/log/logger.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { decideDeparture } from '../decisions/departure.js';
@@ -8,9 +8,9 @@ import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
 
 export class Departure {
-  /** The members of the list for which this member has ended its parts. */
+  /** The members of the new list, which excludes this member, once this member has stopped its components because of it. */
   successors: readonly MemberName[] = [];
-  /** The others have a list without this member, and its parts still run. */
+  /** Whether the other members have a list without this member, while its components still run. */
   isUnderWay = false;
 
   constructor(
@@ -18,7 +18,7 @@ export class Departure {
     private readonly log: Logger,
   ) {}
 
-  /** Returns true when the parts have to end. */
+  /** Returns true when the member must stop its components and leave. */
   reconcile(groupView: GroupView, server: ServerProcess | null): boolean {
     const { folder } = this;
     if (!folder.state.wasListed && groupView.agreementOn(groupView.list) !== null)
@@ -37,7 +37,10 @@ export class Departure {
     return true;
   }
 
-  /** Updates the state of a member that may have left. Returns null when it may start its parts, and otherwise the notes. */
+  /**
+   * Updates the stored state of a member that may have left the group. Returns null when it may start its components, and otherwise the
+   * conditions to report.
+   */
   prepareReturn(groupView: GroupView): Note[] | null {
     const { folder } = this;
     if (
@@ -51,9 +54,9 @@ export class Departure {
           detail: 'It returns when the others list it again.',
         },
       ];
-    // The group may have ended durable mode while this member had left. Then it joins as a new one does.
+    // The group may have disabled durable mode while this member was out. The member then adopts the group's size, as a new member does.
     const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
-    // Other members that have left may still answer, with the size of their time.
+    // Only an outsider adopts the size, because other departed members may still respond with an outdated one.
     const isOutsider =
       !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
     if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
@@ -63,7 +66,7 @@ export class Departure {
     return [];
   }
 
-  /** Whether a member without parts must not start them. */
+  /** Whether this member has left the group, and so must not restart its components. */
   holdsBack(groupView: GroupView): boolean {
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(

@@ -1,7 +1,8 @@
 /**
- * Keeps the server and the port for Sentinel clients of a member outside a cluster.
+ * Controls the server and the Sentinel port of a member whose group is not a cluster.
  *
- * The servers find their master by themselves. This class starts the server, keeps its settings, and tells that port and the proxy who leads.
+ * The servers elect their master by themselves. This class starts the server, maintains its settings, and notifies the Sentinel port and
+ * the proxy of the master.
  */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { allMembers } from '../../failover/durable/group-record.js';
@@ -30,25 +31,28 @@ import { keepLogins } from './logins.js';
 import { Witness } from './witness.js';
 
 export class GroupController implements Controller {
-  /** Null for a witness. */
+  /** The server process; null for a witness. */
   readonly server: ServerProcess | null;
   readonly witness: Witness | null;
   readonly recovery = null;
-  /** The server of a witness that was a copy. */
+  /** The server of a witness that used to be a data member. */
   private readonly formerCopy: ServerProcess | null;
   private readonly onlyJob: Report['onlyJob'];
   private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
-  /** These two begin with the first reconciliation, because a new member has the master and the epoch from the others. */
+  /**
+   * The announcer and the Sentinel port are created at the first reconciliation, because a new member learns the master and the epoch from
+   * its peers.
+   */
   private announcer: Announcer | null = null;
   private port: SentinelPort | null = null;
   private hasData = false;
-  /** A master without durable mode sends no heartbeat, so only its member shows that it is there. */
+  /** A master without durable mode sends no heartbeat, so only its member's responses show that it is alive. */
   private isPlainMasterAbsent = false;
   private outsideReplicas: ServerView['outsideReplicas'];
-  /** The server may have a zone from SENTINEL SET. */
+  /** Whether this controller has ever set the server's preferred zone, which comes from SENTINEL SET. */
   private hasToldZone = false;
-  /** A port for Sentinel clients has named this member as the master. */
+  /** Whether any member's Sentinel port has announced this member as the master. */
   private wasAnnounced = false;
   private hasStopped = false;
 
@@ -56,7 +60,7 @@ export class GroupController implements Controller {
     const { settings } = context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : new ServerProcess(context);
-    // These may throw, so nothing is started before them.
+    // The following file reads may throw, so nothing is started before them.
     this.savedPortLines = context.folder.savedConfig('sentinel');
     this.readFolder();
     this.witness = Witness.of(context);
@@ -127,7 +131,7 @@ export class GroupController implements Controller {
     this.port?.keepVersion(chosenValue(this.context.ledger, 'reported-redis-version'));
     const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
 
-    // A new witness can get its vote only when the master and its record have the new list.
+    // A new witness can get its vote only when the master and its membership record have the new member list.
     const isUnknown =
       leader !== null &&
       (groupView.reportOf(leader.name)?.list.witnesses.includes(own.name) !== true ||
@@ -183,7 +187,10 @@ export class GroupController implements Controller {
     };
   }
 
-  /** Lets a former master disconnect the clients that a port has sent to it (replication/misdirected-clients.ts). */
+  /**
+   * Tells the server which masters the Sentinel ports announce, so that a former master can disconnect the clients that a port has sent to
+   * it (replication/misdirected-clients.ts).
+   */
   private tellAnnouncements({ own, others }: GroupView, { current }: Announcer): void {
     const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];
     this.wasAnnounced ||= masters.includes(own.name);
@@ -209,7 +216,7 @@ export class GroupController implements Controller {
       downAfterMs: context.settings.downAfterMs,
       isFounding: folder.state.isFounding,
       hasFiles: this.hasData || folder.hasLoggedWrites,
-      // A master without its vote would begin another group.
+      // A server that has lost its vote file must not restart as the master, because it would start a separate group.
       savedMaster: this.hasData ? saved : undefined,
     });
     if (start.kind === 'wait') return start.note === null ? [] : [{ ...start.note, holdsServerBack: true }];
@@ -222,7 +229,10 @@ export class GroupController implements Controller {
     return [];
   }
 
-  /** The vote and the writes of that server count until the record has the witness in its place. It never leads meanwhile. */
+  /**
+   * Keeps running the server of a data member that is becoming a witness, because its vote and its writes are needed until the membership
+   * record has the witness instead. That server never becomes the master.
+   */
   private keepFormerCopy({ group, list }: GroupView, leader: ServerReport | null): void {
     const { formerCopy: server, context } = this;
     if (server === null) return;
@@ -264,7 +274,7 @@ export class GroupController implements Controller {
     const zone = this.port?.settings.preferredZone ?? '';
     this.hasToldZone ||= zone !== '';
     if (this.hasToldZone) server.ensure('zone', ['CONFIG', 'SET', 'durable-preferred-zone', zone]);
-    // The server refuses this if the script has written.
+    // Kills a script that blocks the server for too long. The server refuses if the script has written.
     if (
       conditions.hasHeld('silent', server.view === null, settings.downAfterMs) &&
       conditions.isDue('busy', server.isBusy, RETRY_MS)
@@ -274,7 +284,7 @@ export class GroupController implements Controller {
     return notes;
   }
 
-  /** Only the servers of a durable group find a new master by themselves. */
+  /** Points a non-durable server at the announced master, because only the servers of a durable group find a new master by themselves. */
   private redirectPlainServer({
     groupView,
     own: { name, view },
@@ -282,7 +292,7 @@ export class GroupController implements Controller {
   }: LocalView): void {
     const isNamed = leader !== null && leader.name !== name && leader.name === groupView.own.sentinel?.master;
     const isAstray = isNamed && view?.term === 0 && view.master !== leader.name;
-    // A master may have taken over a moment ago, and be named next.
+    // A master is demoted only after a delay, because it may just have been promoted and be announced next.
     const isDue = this.conditions.isDue('astray', isAstray, view?.master === null ? RETRY_MS : 0);
     if (!isAstray || !isDue) return;
     const { host, port } = addressOf(leader.name, 'server');

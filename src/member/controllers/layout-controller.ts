@@ -28,7 +28,7 @@ import type { AdminCallback } from '../peers/protocol.js';
 import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
 
 interface PendingChange {
-  /** Returns the layout itself if it has the change, and a text if the change is refused. */
+  /** Returns the changed layout, the same object if it already has the change, or the reason for a refusal. */
   readonly apply: (groupView: GroupView, layout: Layout) => Layout | string;
   /** Without a quorum this member commits the change alone. */
   readonly isForced: boolean;
@@ -49,7 +49,7 @@ export class LayoutController {
     this.conditions = new ConditionTimer(schedule);
   }
 
-  /** Takes the newest committed layout of the others. Returns true if this member's own one is out of date. */
+  /** Adopts the newest committed layout of the other members. Returns true if the local one was out of date. */
   adopt({ group, others }: GroupView): boolean {
     const layouts = others.flatMap((report) => report.group?.layout ?? []);
     const newest = layouts.sort((a, b) => b.version - a.version).at(0);

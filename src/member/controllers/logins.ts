@@ -1,8 +1,8 @@
-/** Keeps the passwords that a running part accepts and uses, when those of clients or the members' secret change. */
+/** Updates the passwords that a running server accepts and uses, when the client passwords or the members' secret change. */
 import type { ServerProcess } from '../components/server-process.js';
 import type { ControllerContext } from './controller.js';
 
-/** Returns whether the part has the present passwords, or will start with them. */
+/** Returns whether the server has the current passwords, or will start with them. */
 export function keepLogins(
   part: ServerProcess,
   kind: 'server' | 'node',

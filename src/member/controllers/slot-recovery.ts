@@ -1,4 +1,4 @@
-/** Applies decisions/recovery.ts to one node: carries out `accept-loss`, and names the slots that no shard has. */
+/** Applies decisions/recovery.ts to one node: carries out `accept-loss`, and reports the slots that no shard has. */
 import type { SlotSet } from '../../cluster/view/slots.js';
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { formatRanges, formatSlots, parseSlots } from '../../cluster/view/slot-ranges.js';
@@ -31,7 +31,10 @@ export class SlotRecovery {
     this.conditions = new ConditionTimer(deadlines);
   }
 
-  /** The reports of the two ends of a slot move are from different moments, and a new group takes its slots after its start. */
+  /**
+   * Reports slots that no shard has, but only after a delay: the reports of the two ends of a slot move are from different times, and a new
+   * group claims its slots after its start.
+   */
   reconcile({ groupView, shard, own }: LocalView): Note[] {
     const isSuspect =
       shard.members.length > 0 && !areAllSlotsServed(groupView) && undecidedShards(groupView).length === 0;
@@ -57,13 +60,16 @@ export class SlotRecovery {
     if (groupView.shards.some((each) => dataStateOf(groupView, each) === 'empty' && each.servers.length > 0))
       return [];
     if (groupView.shards.find(({ master }) => master !== null)?.master !== own) return [];
-    // The machines of a lost shard that have been replaced run no server of it yet.
+    // One master reports the lost slots, because the machines that replace those of a lost shard run no server of it yet.
     const text = `No running server has slots ${formatSlots(unclaimed)}.`;
     const detail = `If a disk with them still exists, start its member with it. To give up ${loss}, and then restore them from a backup:`;
     return [{ kind: 'problem', text, detail, command: `vedette group accept-loss ${own.name}` }];
   }
 
-  /** Makes this server the master with its data. @param accepted the slots whose loss the operator was told of */
+  /**
+   * Makes this server the master of its shard, with the data that it has.
+   * @param accepted the slots whose loss was shown to the operator
+   */
   promote({ groupView, shard, own }: LocalView, accepted: string, done: Done): void {
     if (!own.hasData) return done('it has no data');
     const plan = planRecovery(groupView, shard, own);
@@ -95,9 +101,9 @@ export class SlotRecovery {
     for (const { name, view } of groupView.servers) {
       if (view === null || view === own.view) continue;
       const node = nodes.find(({ id }) => id === view.node?.id);
-      // The epoch of this server must exceed those that the others know.
+      // The servers must have met, because this server's config epoch must exceed the epochs that the others know.
       if (node?.isConnected !== true) return `its server has not met that of ${name} yet`;
-      // A report can be older than a slot move.
+      // Checks CLUSTER NODES too, because a report can be older than a slot move.
       if (parseSlots(rangesTextOf(node)).intersection(slots).size > 0)
         return `the server of ${name} has some of these slots`;
     }

@@ -1,4 +1,6 @@
-/** The nodes of protocol version 6 cannot prove the secret on the cluster bus. So it demands no proof while such a member runs. */
+/**
+ * Nodes of protocol version 6 cannot authenticate on the cluster bus, so authentication is optional while a member of that version runs.
+ */
 import { isVersion6 } from '../../failover/protocol-version.js';
 import type { Contacts } from '../model/contact.js';
 import type { MemberName } from '../model/member-list.js';
@@ -6,12 +8,12 @@ import { hasReached, type Deadlines } from '../model/schedule.js';
 import { UNPROVEN_NODE_GRACE_MS } from '../times.js';
 
 export class UnprovenNodes {
-  /** The members of version 6, each with the time since which it has not answered. */
+  /** The members of protocol version 6, each with the time since which it has been unreachable. */
   private readonly members = new Map<MemberName, number | null>();
 
   constructor(private readonly deadlines: Deadlines) {}
 
-  /** Returns whether the bus must admit nodes without a proof. */
+  /** Returns whether the cluster bus must admit unauthenticated nodes. */
   update(contacts: Contacts, groupId: string): boolean {
     const { members, deadlines } = this;
     for (const [name, contact] of contacts) {

@@ -1,5 +1,6 @@
 /**
- * The vote of a member without data (failover/durable/witness.ts). The servers ask it at the port for peers, as they ask each other.
+ * The voter of a member without data (failover/durable/witness.ts). Servers request its vote at the peer port, with the same commands that
+ * they send to each other.
  */
 import { dirname, join } from 'node:path';
 import { formatAnswer } from '../../failover/durable/answer.js';
@@ -29,16 +30,18 @@ export class Witness {
   private readonly pace = new DiskPace();
   /** The state on disk. */
   private state: PersistentState;
-  /** The first request waits for a write, and the others for their turn. */
+  /** The pending vote requests. The first one waits for a disk write, and the others queue behind it. */
   private readonly requests: { readonly words: readonly string[]; readonly caller: Caller }[] = [];
   private hasWarned = false;
-  /** Only in memory, because it changes each second. */
+  /** The offset that the master has synced to disk. Kept only in memory, because it changes every second. */
   private masterSyncedOffset: number | undefined;
 
-  /** The connection on which the master has last sent its record. */
+  /** The connection on which the master last sent its membership record. */
   private masterConnection: Caller | null = null;
 
-  /** A former witness goes on voting, because its server has no vote before it has copied the data. Null for other members. */
+  /**
+   * The member's witness, or null. A former witness keeps voting, because its new server has no vote until it has synchronized the data.
+   */
   static of(context: ControllerContext): Witness | null {
     const { settings, machine } = context;
     if (votingWitness(settings.list) === settings.self) return new Witness(context);
@@ -53,7 +56,7 @@ export class Witness {
     this.state = this.read() ?? newWitness(this.newId());
   }
 
-  /** The latest record that a master has sent. */
+  /** The latest membership record that a master has sent. */
   get record(): GroupRecord | null {
     return this.state.record;
   }
@@ -62,27 +65,27 @@ export class Witness {
     return this.state.promised;
   }
 
-  /** The member of that record's master. */
+  /** The member that runs the master of the latest membership record. */
   get master(): MemberName | undefined {
     const { record } = this;
     const name = record && allMembers(record).find(({ id }) => id === record.master)?.name;
     return isMemberName(name) ? name : undefined;
   }
 
-  /** Whether the master has still to record this witness as a voter, or to complete that change. */
+  /** Whether the master has yet to add this witness as a voter, or to commit that membership change. */
   get isJoining(): boolean {
     const { record, id } = this.state;
     const isVoter = record !== null && membershipsOf(record).every((each) => hasMember(each, id));
     return !this.isLeaving && !isVoter;
   }
 
-  /** Whether these are the words of the servers' AUTH. */
+  /** Whether these AUTH arguments are the credentials of the group's servers. */
   accepts([, username, password = '']: readonly string[]): boolean {
     const { users } = this.context;
     return username === users.loginOf('replica').username && users.accepts('replica', password);
   }
 
-  /** Answers REPLCONF PREPARE. */
+  /** Handles a vote request (REPLCONF PREPARE). */
   ask(words: readonly string[], caller: Caller): void {
     if (this.requests.push({ words, caller }) === 1) this.answerNext();
   }
@@ -129,7 +132,10 @@ export class Witness {
     return `+${formatAnswer({ declaration, isMasterConnected, ...unsaved, ...witnessAnswer(state) })}`;
   }
 
-  /** An old copy of the file could let a stale server lead. Without a file the witness gets a new id, which the master has to admit. */
+  /**
+   * Reads the witness's state, and discards a copied file, because an old copy could let a stale server be elected. Without a state the
+   * witness gets a new id, which the master has to admit.
+   */
   private read(): PersistentState | null {
     const { file, context } = this;
     try {

@@ -1,9 +1,9 @@
-/** The reasons against `accept-loss`. Pure. */
+/** Decides when to refuse the admin command `accept-loss`. Pure. */
 import { serverIn, type ServerReport } from '../model/report.js';
 import type { LocalView } from './local-view.js';
 import { mostCurrentServer } from './shard-view.js';
 
-/** Why `accept-loss` at this server would give up more than is lost; null if nothing shows that. */
+/** Why `accept-loss` at this server would discard more data than is really lost; null if nothing indicates that. */
 export function refusalOfLoss(local: LocalView): string | null {
   const { groupView, own, shard } = local;
   if (shard.isWritable)
@@ -24,7 +24,7 @@ export function refusalOfLoss(local: LocalView): string | null {
   return best === own ? null : `${best.name} has more of the data; name that member`;
 }
 
-/** A member that has just started answers before it takes part in the group. */
+/** The shard's servers at members that have just started. Such a member responds before it participates in the group view. */
 function startingServers({ groupView, own }: LocalView): ServerReport[] {
   return [...groupView.contacts.values()].flatMap((contact) =>
     contact.kind === 'answered' &&

@@ -1,8 +1,8 @@
 /**
- * Decides whether a member with a group may run its parts. Pure.
+ * Decides whether a member that has a group may run its servers and proxy. Pure.
  *
- * A copy of a folder has the group's secret and addresses, so its parts would serve the original group. The parts therefore start
- * only when the member has asked at the places where its original would be.
+ * A copy of a data directory has the group's secret and addresses, so its components would join the original group. They therefore start
+ * only after the member has probed the addresses at which its original would run.
  */
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Contacts } from '../model/contact.js';
@@ -16,23 +16,29 @@ import type { ShardView } from './shard-view.js';
 export interface AdmissionFacts {
   readonly own: Report;
   readonly group: Group;
-  /** The roles in a group that is no cluster. */
+  /** The roles in the group; null in a cluster. */
   readonly shard: ShardView | null;
   readonly secret: string;
-  /** The name in the folder. */
+  /** The member name that is stored in the data directory. */
   readonly savedName: MemberName;
   /** The names of the last list with which the member has worked. */
   readonly formerNames: readonly MemberName[];
   /** The listed members, and those of the former list. */
   readonly contacts: Contacts;
-  /** The member's own name, and the addresses that its machine had before. */
+  /** The results of probing the member's own name, and the addresses that its machine had before. */
   readonly ownPlaces: Contacts;
-  /** The member has another address than before, or was taken for a clone. Then others must reach it under its name. */
+  /**
+   * The member's address has changed, or it was suspected of being a clone. Another member must then reach it under its name before it is
+   * admitted.
+   */
   readonly mustBeReached: boolean;
 }
 
 export interface Objection extends Trouble {
-  /** A `copy` stays one when its original stops. A `clone` may be an outdated view of a member that has just restarted. */
+  /**
+   * A `copy` blocker stays even when the original stops. A `clone` blocker may come from an outdated report about a member that has just
+   * restarted.
+   */
   readonly kind: 'copy' | 'twin' | 'clone' | 'list' | 'removed';
 }
 
@@ -41,7 +47,7 @@ export type Admission =
   | { readonly kind: 'wait'; readonly note: Note | null }
   /** The member keeps its place in the group under a new name. */
   | { readonly kind: 'rename' }
-  /** All members have new names. The old machines may return, so the group breaks with them. */
+  /** All members have new names. The group separates from the old machines, because they may return. */
   | { readonly kind: 'separate' };
 
 export interface SeparatedGroup {
@@ -50,14 +56,14 @@ export interface SeparatedGroup {
   readonly keyring?: Keyring;
 }
 
-/** The reason why the parts must not run; null if none is known. */
+/** Why the member's components must not run; null if no reason is known. */
 export function objectionTo(facts: AdmissionFacts): Objection | null {
   return (
     copiedFolder(facts) ?? takenName(facts) ?? loneList(facts) ?? foreignGroup(facts) ?? formerSecret(facts)
   );
 }
 
-/** For a member against which there is no objection. */
+/** Decides how to admit a member for which {@link admissionBlocker} has found nothing. */
 export function decideAdmission(facts: AdmissionFacts): Admission {
   const { own, savedName, formerNames, contacts, ownPlaces } = facts;
   const { names } = own.list;
@@ -78,7 +84,7 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   if (savedName === own.name) {
     if (isReached) return { kind: 'admit' };
     if (!hasAskedAll) return { kind: 'wait', note: null };
-    // The others do not ask a new member before they get the new list.
+    // A new member cannot be reached yet, because the other members do not contact it before they have the new list.
     const isUnlisted = listed.length > 0 && listed.every(({ list }) => !list.names.includes(own.name));
     if (!facts.mustBeReached || names.length === 1 || isUnlisted) return { kind: 'admit' };
     const note = waiting(
@@ -88,7 +94,8 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
     return { kind: 'wait', note };
   }
   if (!isTried(savedName)) return { kind: 'wait', note: null };
-  // The original keeps its place while it is listed, also if it is stopped. Only another folder under its name shows a move.
+  // The original member keeps its place while it is listed, even if it is stopped. The directory was moved, and not copied, only if another
+  // directory runs under the original's name.
   if (names.includes(savedName) && !listed.some(({ name, id }) => name === savedName && id !== own.id)) {
     const note = waiting(
       `The data directory of ${own.name} belongs to ${savedName}, which is still in the member list.`,
@@ -107,7 +114,10 @@ export function decideAdmission(facts: AdmissionFacts): Admission {
   };
 }
 
-/** The member of the same list that has made these copies a group of their own; null if there is none. */
+/**
+ * The new group of a member with the same list that has already separated these copied directories from their original; null if there is
+ * none.
+ */
 export function separatedMember({
   own,
   group,
@@ -127,7 +137,7 @@ export function separatedMember({
   return null;
 }
 
-/** The reason against `vedette group separate`; null if there is none. */
+/** Why `vedette group separate` is refused; null if it may proceed. */
 export function refusalOfSeparation(facts: AdmissionFacts): string | null {
   const { own, contacts } = facts;
   const [working] = workingListed(facts);
@@ -153,7 +163,7 @@ function copiedFolder(facts: AdmissionFacts): Objection | null {
       .length;
   const originality = (twin: Report): number =>
     Number(own.formerName === twin.name) - Number(twin.formerName === own.name);
-  // A copy that has got the vote meanwhile keeps it until the others can give it back without this one.
+  // A copy that has obtained the member's vote keeps running until the other members can give the vote back to the original without it.
   const others = workingListed(facts).filter(({ id }) => id !== own.id);
   const isNeeded =
     others.length < majorityOf(own.list.names.length) &&
@@ -202,7 +212,7 @@ function takenName(facts: AdmissionFacts): Objection | null {
   return { kind: 'clone', title: 'A member is a clone', text, command: null };
 }
 
-/** No other member can confirm a list of one, so it may be a slip. */
+/** Blocks a member of a larger group that lists only itself. That may be a mistake, because no other member can confirm such a list. */
 function loneList(facts: AdmissionFacts): Objection | null {
   const { own, savedName, formerNames } = facts;
   if (own.list.names.length > 1 || formerNames.length === 1) return null;
@@ -218,7 +228,7 @@ function loneList(facts: AdmissionFacts): Objection | null {
   };
 }
 
-/** A member serves only a group whose list has a name in common with its own, or whose layout has this member. */
+/** Blocks a member unless its list overlaps that of the running group, or the group's layout includes it. */
 function foreignGroup(facts: AdmissionFacts): Objection | null {
   const { own, savedName } = facts;
   const isInLayout = ({ group }: Report): boolean =>
@@ -237,7 +247,7 @@ function foreignGroup(facts: AdmissionFacts): Objection | null {
   return { kind: 'list', title: WRONG_LIST, text, command: null };
 }
 
-/** The others have changed the secret, and do not give it to this member. */
+/** Blocks a member if the other members have rotated the secret, and refuse to give it the new one. */
 function formerSecret({ own, contacts }: AdmissionFacts): Objection | null {
   const [reason] = own.list.names.flatMap((name) => {
     const contact = contacts.get(name);
@@ -264,7 +274,7 @@ function workingListed(facts: AdmissionFacts): Report[] {
   );
 }
 
-/** The members with the same group and secret. */
+/** The reachable members with the same group id and secret. */
 function fellowsIn({ contacts, group, secret }: AdmissionFacts): Report[] {
   return [...contacts.values()].flatMap((contact) =>
     contact.kind === 'answered' &&

@@ -1,14 +1,14 @@
 /**
- * Decides which master a member names to its proxy and to Sentinel clients, and with which epoch. Pure.
+ * Decides which master a member announces to its proxy and to Sentinel clients, and with which epoch. Pure.
  *
- * The epoch is the leader's term plus a base. Terms can begin again, as after `accept-loss` at an empty member or in a group of one,
- * and the epochs of sentinels had nothing to do with terms. Then the base is fixed anew, above all known epochs.
+ * The epoch is the leader's term plus a base. Terms can restart, as after `accept-loss` at an empty member or in a group of one, and epochs
+ * chosen by sentinels are unrelated to terms. In these cases a new base is chosen, above all known epochs.
  */
 import { maxOf } from '../../base/platform/arrays.js';
 import type { Announcement, Report } from '../model/report.js';
 import type { Leader } from './shard-view.js';
 
-/** The first one among equals. */
+/** The announcement with the highest epoch; the first one in case of a tie. */
 export function newestOf(first: Announcement, others: readonly Announcement[]): Announcement {
   return others.reduce((a, b) => (b.epoch > a.epoch ? b : a), first);
 }
@@ -17,7 +17,10 @@ export function announcementsIn(reports: readonly Report[]): Announcement[] {
   return reports.flatMap(({ sentinel }) => sentinel ?? []);
 }
 
-/** Follows other members and later terms. A sentinel's announcement has no term, and never changes the master. */
+/**
+ * Adopts newer announcements of other members, and later terms of the leader. An announcement that a sentinel chose has no term, and never
+ * changes the master.
+ */
 export function nextAnnouncement(
   own: Announcement,
   others: readonly Announcement[],
@@ -31,7 +34,10 @@ export function nextAnnouncement(
   return { master: leader.name, epoch: epoch + leader.term - term, term: leader.term };
 }
 
-/** The least announcement of this leader that replaces all known ones. Only a leader that has just proven itself may get it. */
+/**
+ * The announcement of this leader with the lowest epoch that supersedes all known ones. It may be used only if the leader has just passed a
+ * leadership check.
+ */
 export function announcementAbove(known: readonly Announcement[], leader: Leader): Announcement {
   const epochAfter = ({ master, epoch, term = leader.term }: Announcement): number =>
     epoch + Math.max(leader.term - term, master === leader.name && term === leader.term ? 0 : 1);

@@ -1,7 +1,7 @@
 /**
- * Decides which member runs the follower of `--backup`. Pure.
+ * Decides which member runs the backup follower, which replicates the data to the `--backup` location. Pure.
  *
- * One follower suffices, and each costs memory. Two at a time do no harm, so the members need no agreement.
+ * One follower suffices, and each costs memory. Two at a time do no harm, so the members need no consensus.
  */
 import type { BackupReport, Report } from '../model/report.js';
 import { LONGEST_RETRY_MS, PROPAGATION_MS } from '../times.js';
@@ -10,7 +10,7 @@ type Reporter = Pick<Report, 'name' | 'phase' | 'group' | 'backup'>;
 
 export type BackupDuty =
   | { readonly kind: 'none' }
-  /** The follower starts when this duty has lasted for the time. */
+  /** The member starts its follower when this has been the decision for `afterMs`. */
   | { readonly kind: 'start' | 'relieve'; readonly afterMs: number }
   | { readonly kind: 'go-on' };
 
@@ -29,7 +29,7 @@ export function backupDuty(own: Reporter, others: readonly Reporter[]): BackupDu
   if (runsSinceMs !== null) {
     const precedes = ({ name, backup }: (typeof able)[number]): boolean =>
       backup.runsSinceMs === runsSinceMs ? name < own.name : (backup.runsSinceMs ?? Infinity) < runsSinceMs;
-    // A follower whose storage fails holds writes that no other one has, so it stays while it is the older one.
+    // A follower whose storage is failing holds writes that no other follower has, so it keeps running as long as it is the older one.
     const isNeedless = own.backup.isStandby ? working.length > 0 : working.some(precedes);
     return { kind: isNeedless ? 'none' : 'go-on' };
   }

@@ -11,9 +11,11 @@ import type { GroupView } from './group-view.js';
 import type { LocalView } from './local-view.js';
 import type { ShardView } from './shard-view.js';
 
-/** Machines of one type differ by this much, and so do the default budgets. */
+/**
+ * Memory limits within this ratio are considered equal, because machines of one type differ by that much, and so do their default budgets.
+ */
 export const EQUAL_LIMIT_SHARE = 0.98;
-/** A report is older than the data, and a new master needs buffers for its replicas. */
+/** The headroom above the reported data size, because a report lags behind the data, and a new master needs buffers for its replicas. */
 const FLOOR_MARGIN = 1.1;
 
 /** The layout has the memory of the machines that do not answer. Undefined if it has no record of this one. */
@@ -21,7 +23,7 @@ export function memoryOf(groupView: GroupView, name: MemberName): MachineMemory 
   const report = groupView.reportOf(name);
   if (report !== undefined) return report.memory;
   const stored = shardedLayoutOf(groupView.group)?.memory?.find((each) => each.name === name);
-  // It gets the group's value when it returns.
+  // An unreachable member will get the group's `maxmemory` when it returns.
   const shared = groupView.all.find(({ memory }) => memory?.source === 'group')?.memory;
   return stored && shared ? { ...stored, source: 'group', budgetBytes: shared.budgetBytes } : stored;
 }
@@ -49,7 +51,7 @@ export function minLimitOf({ groupView, shard }: LocalView): number {
   );
 }
 
-/** A full cache stays near its limit, and does not count. */
+/** Whether the shard's data exceed the local server's memory limit. A full cache, which stays near its limit, does not. */
 export function exceedsOwnLimit({ groupView, own, shard }: LocalView): boolean {
   const limitBytes = presentLimitOn(groupView, shard, own.name) ?? Infinity;
   return EQUAL_LIMIT_SHARE * (shard.master?.usedBytes ?? 0) > limitBytes;
@@ -64,7 +66,7 @@ export function shortageAt(groupView: GroupView, shard: ShardView, limitBytes: n
   return `the data need about ${formatBytes(master.usedBytes)}, and the limit there is ${formatBytes(limitBytes)}`;
 }
 
-/** The same for the server that the present layout would give this machine. */
+/** As {@link shortageAt}, with the limit that the current layout would give a server on this machine. */
 export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberName): string | null {
   const limitBytes = presentLimitOn(groupView, shard, name);
   return limitBytes === undefined ? null : shortageAt(groupView, shard, limitBytes);
@@ -112,7 +114,7 @@ export function shortageForMove(groupView: GroupView, shard: ShardView, name: Me
   return isReplicaLost ? null : shortageOn(groupView, shard, name);
 }
 
-/** The machine to which a shard does not move, because it has too little memory. */
+/** The target machine to which a shard cannot move because of too little memory; null if there is none. */
 export function blockedMoveOf(
   groupView: GroupView,
   shard: ShardView,

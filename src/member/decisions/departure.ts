@@ -1,4 +1,7 @@
-/** Decides when a member leaves that the others do not list any more. It runs its parts until a committed record lacks it. Pure. */
+/**
+ * Decides when a member leaves after the other members have removed it from their lists. It keeps running until a committed membership
+ * record excludes it. Pure.
+ */
 import { shardedLayoutOf } from '../model/layout.js';
 import type { MemberList, MemberName } from '../model/member-list.js';
 import { hasSlots, type Report } from '../model/report.js';
@@ -7,15 +10,15 @@ import { shardOf } from './layout.js';
 import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
 
-/** A master never takes its own vote away, so it hands over first. */
+/** `hand-over`: a leaving master first switches over, because a master never removes its own vote. */
 export type DepartureStep = 'stay' | 'hand-over' | 'leave';
 
-/** @param successors the members of a list without this one, which all have that list */
+/** @param successors the members of the new list without this member, all of which have that list */
 export function decideDeparture(groupView: GroupView, successors: readonly Report[]): DepartureStep {
   const { own, group } = groupView;
   const [{ list }] = successors;
   const sharded = shardedLayoutOf(group);
-  // The layout has a member until its shards have committed records without it.
+  // The layout keeps a member until its shards have committed membership records without it.
   if (sharded !== null)
     return acceptorsOf(sharded).includes(own.name) || own.servers.length > 0 ? 'stay' : 'leave';
   const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
@@ -26,14 +29,17 @@ export function decideDeparture(groupView: GroupView, successors: readonly Repor
   if (own.list.names.length === 1 || hasPlace(own.name) || !copies.every(({ name }) => isInSync(name)))
     return 'stay';
   const [server] = own.servers;
-  // A single copy cannot elect itself, so a master whose switchover has failed starts again and repeats it.
+  // A single remaining data member cannot elect itself, so a master whose switchover has failed restarts and tries again.
   const mayLead = server.hasData && (server.view?.master ?? null) === null && group.size.acknowledgements > 0;
   const lacksSuccessor = mayLead && copies.length === 1 && !groupView.shards[0].isLeader(copies[0].name);
   if (!lacksSuccessor && !mayHaveVote(groupView, list, own.name)) return 'leave';
   return (list.isCluster ? hasSlots(server) : server.view?.isLeading === true) ? 'hand-over' : 'stay';
 }
 
-/** False if the master of this list, or of each shard, has a committed record without the member. One copy needs no votes. */
+/**
+ * False if the master of this list, or of each shard, has committed a membership record without the member. Also false with a single data
+ * member, which needs no votes.
+ */
 export function mayHaveVote(groupView: GroupView, list: MemberList, name: MemberName): boolean {
   const { layout, size } = groupView.group;
   if (size.acknowledgements === 0 || sizeOf(list).acknowledgements === 0) return false;

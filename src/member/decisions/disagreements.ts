@@ -1,4 +1,4 @@
-/** The notes of a formed group's member about the other members. Pure. */
+/** The conditions that a member reports about its peers: missing members, and differences in member lists and passwords. Pure. */
 import { describeList } from '../model/member-list.js';
 import { missing, type Note } from '../model/note-kinds.js';
 import { noteOf } from '../model/report.js';

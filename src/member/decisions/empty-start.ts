@@ -1,8 +1,8 @@
 /**
- * Keeps an empty group from replacing one with data, as when members start without their volumes. Pure.
+ * Prevents an empty group from replacing one with data, as when members start without their volumes. Pure.
  *
- * A data file that no server would load prevents the founding, so the operator can still put it in its place. A backup needs
- * running servers to be restored into, so with one the group forms, and is *withheld* from clients.
+ * A data file that no server would load prevents the founding, so that the operator can still move it to the right path. A backup can only
+ * be restored into running servers, so if one exists the group forms, but is *withheld* from clients.
  */
 import { shortId } from '../../replication/dataset/identity.js';
 import type { Sign } from '../model/dataset.js';
@@ -14,7 +14,7 @@ import type { GroupView } from './group-view.js';
 export const WITHHELD = 'The group is new and empty, and serves no data';
 export const REMOUNT = 'If the members have started without their volumes, restart them with those.';
 
-/** Why these members found no group yet; empty if they may. */
+/** Why these members must not found a group yet; empty if they may. */
 export function foundingObstacles(reports: readonly Report[]): Note[] {
   const signs = signsIn(reports);
   const files = signs.filter(({ kind }) => kind === 'file');
@@ -25,13 +25,16 @@ export function foundingObstacles(reports: readonly Report[]): Note[] {
   return signs.filter(({ kind }) => kind === 'unread').map(({ text }) => waiting(text));
 }
 
-/** The signs for which a new group is withheld; undefined without any. */
+/** The evidence of existing data because of which a new group is withheld from clients; undefined if there is none. */
 export function signsAtFounding(reports: readonly Report[]): Sign[] | undefined {
   const signs = signsIn(reports);
   return signs.length === 0 ? undefined : signs;
 }
 
-/** The signs of a withheld group. A backup that was seen once still counts, because its location may be unmounted too. */
+/**
+ * The evidence of existing data for a withheld group. A backup that was seen once stays evidence, because its location may have been
+ * unmounted too.
+ */
 export function presentSigns({ group, all }: GroupView): Sign[] {
   const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
   const signs = [...all.flatMap((report) => report.signs ?? []), ...seen];
@@ -69,7 +72,10 @@ export function sidecarNotes(name: MemberName, datasets: readonly string[]): Not
   ];
 }
 
-/** Whether a sidecar may serve the dataset of this member. @param served the one that it has served; null if there is none */
+/**
+ * Whether a sidecar may serve the dataset that a member offers.
+ * @param served the dataset that the sidecar has served so far; null if there is none
+ */
 export function mayServe(served: string | null, offered: string, { identity, isEphemeral }: Report): boolean {
   return (
     served === null ||
@@ -79,7 +85,7 @@ export function mayServe(served: string | null, offered: string, { identity, isE
   );
 }
 
-/** For a sidecar's log, and its errors. */
+/** The condition that a sidecar logs, and puts into its error replies, while it refuses a group's dataset. */
 export function otherDatasetNote(name: MemberName, offered: string, served: string): Note {
   return {
     kind: 'problem',
@@ -93,7 +99,7 @@ export function startEmpty(name: MemberName): string {
   return `vedette group start-empty ${name}`;
 }
 
-/** The backups of other data say nothing against a group that is founded with data. */
+/** The evidence of existing data that is relevant to a founding. Backups are ignored if the group is founded with data. */
 function signsIn(reports: readonly Report[]): Sign[] {
   if (reports.some(({ isEphemeral }) => isEphemeral === true)) return [];
   const ignoresFiles = reports.some((report) => report.ignoresFiles === true);

@@ -1,4 +1,4 @@
-/** How well each copy of a group or shard would do as the master, and when a weak master hands over. Pure. */
+/** Rates each server of a group or shard as a potential master, and decides when a degraded master switches over. Pure. */
 import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Note } from '../model/note-kinds.js';
@@ -7,7 +7,7 @@ import { HARMFUL_DELAYS_MS } from '../times.js';
 import type { Links } from './links.js';
 import type { LocalView } from './local-view.js';
 
-/** A delay is clearly shorter than another one by this factor. Copies on one overloaded machine differ by less. */
+/** A delay is significantly shorter than another one if they differ by this factor. Servers on one overloaded machine differ by less. */
 export const CLEAR_FACTOR = 4;
 
 export type Copy = Pick<Report, 'name'> & Fitness;
@@ -19,21 +19,22 @@ export interface HandOver {
 
 export function weaknessesOf({ delaysMs }: Fitness, all: readonly Fitness[]): Weakness[] {
   const isHarmful = (weakness: Weakness): boolean => delaysMs[weakness] >= HARMFUL_DELAYS_MS[weakness];
-  // A group may span a continent on purpose, and a starved member measures long round trips wherever it is.
+  // Distance is a weakness only relative to other members, because a group may span a continent on purpose. A member that is starved of CPU
+  // measures long round trips wherever it is.
   const isApart =
     !isHarmful('cpu') && all.some((other) => CLEAR_FACTOR * other.delaysMs.distance <= delaysMs.distance);
   return WEAKNESSES.filter((weakness) => isHarmful(weakness) && (weakness !== 'distance' || isApart));
 }
 
-/** The value for `durable-handicap`. It grows by one when the delays double. */
+/** The server's election penalty (`durable-handicap`). It grows by one when the delays double. */
 export function handicapOf({ delaysMs }: Pick<Fitness, 'delaysMs'>): number {
   const harm = WEAKNESSES.reduce((sum, each) => sum + delaysMs[each] / HARMFUL_DELAYS_MS[each], 0);
   return Math.min(GREATEST_HANDICAP, Math.round(Math.log2(1 + CLEAR_FACTOR * harm)));
 }
 
 /**
- * Null if the master should stay.
- * @param accepted the weaknesses with which an operator has made it the master
+ * Chooses a successor for a degraded master; null if the master should stay.
+ * @param accepted the weaknesses that the master already had when an operator chose it
  * @param fitsLayout whether the masters of a cluster are spread evenly with this successor
  */
 export function decideHandOver(
@@ -46,8 +47,8 @@ export function decideHandOver(
   for (const weakness of weaknessesOf(master, all)) {
     // The replicas act on bad links themselves, and a master's clock is corrected.
     if (weakness === 'link' || weakness === 'clock') continue;
-    // A former master has lost this weakness together with the role. So the load causes it, and it would follow the role again.
-    // Replicas write as much as their master, so that holds only for the CPU.
+    // If a former master lost this weakness together with the role, the load causes it, and it would move to the next master. That holds
+    // only for the CPU, because replicas write as much to disk as their master.
     const followsRole =
       weakness === 'cpu' &&
       replicas.some((each) => each.yieldedFor === weakness && !weaknessesOf(each, all).includes(weakness));
@@ -62,7 +63,7 @@ export function decideHandOver(
   return null;
 }
 
-/** The best of these replicas for a master whose data differ from those of the majority. No preference keeps that master. */
+/** The best replica to succeed a master whose data differ from those of the majority. Priorities and zones do not protect such a master. */
 export function successorOfOutvoted(replicas: readonly Copy[]): MemberName | undefined {
   return replicas
     .filter(({ priority }) => priority !== 0)
@@ -70,7 +71,10 @@ export function successorOfOutvoted(replicas: readonly Copy[]): MemberName | und
     .at(0)?.name;
 }
 
-/** The replicas that should replace a master for its links, the best one first. As in an election, no preference keeps that master. */
+/**
+ * The replicas that should replace a master with bad links, the best one first. As in an election, priorities and zones do not protect that
+ * master.
+ */
 export function rankSuccessors(master: MemberName, copies: readonly Copy[], links: Links): MemberName[] {
   if (links.inboundDelayMs(master) === 0) return [];
   return copies
@@ -79,13 +83,13 @@ export function rankSuccessors(master: MemberName, copies: readonly Copy[], link
     .map(({ name }) => name);
 }
 
-/** Whether this member's priority, links or clock speak against making it the master without need. */
+/** Whether this member's priority, links or clock rule out a voluntary switchover to it. */
 export function isFaulty({ own, links }: LocalView): boolean {
   if (own.fitness?.priority === 0) return true;
   return links.isSuspect(own.name) || (own.fitness?.delaysMs.clock ?? 0) >= HARMFUL_DELAYS_MS.clock;
 }
 
-/** The replica lacks this weakness by far, and brings no new one. */
+/** Whether the replica is far better than the master in this weakness, and has no weakness that the master lacks. */
 function isClearlyBetter(replica: Copy, master: Copy, weakness: Weakness, all: readonly Copy[]): boolean {
   return (
     CLEAR_FACTOR * replica.delaysMs[weakness] <= master.delaysMs[weakness] &&
@@ -99,7 +103,7 @@ function comparePreferences(a: Fitness, b: Fitness): number {
   return rankOf(a) - rankOf(b) || Number(b.isInPreferredZone) - Number(a.isInPreferredZone);
 }
 
-/** A distant replica that the settings put behind another copy is there on purpose. */
+/** A distant replica is not reported if the settings prefer another server as the master, because it is far away on purpose. */
 export function isWorthNote(
   weakness: Weakness,
   own: Copy,

@@ -9,7 +9,7 @@ import type { GroupView } from './group-view.js';
 import { acceptorsOf, isLayoutQuorum, version6MemberIn } from './layout-consensus.js';
 import { convergedLayout } from './layout-convergence.js';
 
-/** More than the versions that the lost machines can have committed. */
+/** More than the number of layout versions that the lost machines can have committed. */
 const VERSION_JUMP = 1_000_000;
 
 /**
@@ -23,7 +23,7 @@ export function abandonedMachines(groupView: GroupView, layout: Layout): MemberN
   return silent.every((name) => !list.names.includes(name)) ? silent : [];
 }
 
-/** Null if the members cannot have another layout. It has the machines of the list in place of the abandoned ones. */
+/** The layout for `force-layout`, in which listed machines replace the abandoned ones; null if no such layout is possible. */
 export function forcedLayout(groupView: GroupView, layout: Layout): Layout | null {
   if (!isShardedLayout(layout) && version6MemberIn(groupView.all) !== undefined) return null;
   const isAbandoned = abandonedMachines(groupView, layout).length > 0;
@@ -36,7 +36,10 @@ export function forcedLayout(groupView: GroupView, layout: Layout): Layout | nul
     : null;
 }
 
-/** The layout after `force-layout`, or the reason against it. @param version that of the layout which the operator was told of */
+/**
+ * The layout after `force-layout`, or the reason for a refusal.
+ * @param version the version of the forced layout that was shown to the operator
+ */
 export function decideForcing(groupView: GroupView, layout: Layout, version: number): Layout | string {
   if (layout.version >= version) return layout;
   return forcedLayout(groupView, layout) ?? 'most machines do not answer, and the others still list them';

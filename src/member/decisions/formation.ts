@@ -1,9 +1,9 @@
 /**
- * How a member without a group gets one. Pure.
+ * Decides how a member without a group founds or joins one. Pure.
  *
- * A group is founded only when every listed member says that it has none, and all have heard the same runs of each other: they
- * report the same roster. A member that has heard a run never gets an older report of that member. So an answer from before a
- * restart or the loss of a disk cannot help to found a second group.
+ * A group is founded only when every listed member reports that it has none, and all report the same *roster*: a digest of each other's run
+ * ids. A member that has seen a run id never gets an older report of that peer. So a response from before a restart or the loss of a disk
+ * cannot help to found a second group.
  */
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Contacts } from '../model/contact.js';
@@ -15,7 +15,7 @@ import { hasData, type Group, type Report } from '../model/report.js';
 
 export type Formation =
   | { readonly kind: 'wait'; readonly notes: readonly Note[] }
-  /** All members agree, and each is to report this roster. The founder has to wait until they do. */
+  /** All members are ready to found the group, and each must report this roster. The founder waits until they do. */
   | { readonly kind: 'agree'; readonly roster: string }
   | { readonly kind: 'found'; readonly roster: string; readonly reports: readonly Report[] }
   | { readonly kind: 'join'; readonly group: Group; readonly secret: string; readonly keyring?: Keyring }
@@ -61,7 +61,7 @@ function unfinishedCopy(name: MemberName): Note {
   };
 }
 
-/** Null if no other member has a group. */
+/** Decides about joining the group of another member; null if no other member has a group. */
 function findGroup(own: Report, contacts: Contacts): Formation | null {
   const offers = [...contacts.values()].flatMap((contact) => {
     if (contact.kind !== 'answered' || contact.report.group === null || contact.secret === null) return [];
@@ -75,7 +75,7 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
     ];
   });
   if (offers.length === 0) return null;
-  // One of the silent members may show that the first offer comes from the folder of another group.
+  // Waits until all members were tried, because one of them may reveal that the first offer comes from the data directory of another group.
   if ([...contacts.values()].some(({ kind }) => kind === 'untried')) return { kind: 'wait', notes: [] };
   const countOf = ({ id }: Group): number => offers.filter(({ group }) => group.id === id).length;
   const best = offers.reduce((a, b) => (countOf(b.group) > countOf(a.group) ? b : a));

@@ -1,7 +1,8 @@
 /**
- * Switches durable mode on and off when a list has grown from one copy or shrunk to one. Pure.
+ * Switches durable mode on when a group grows beyond one data member, and off when it shrinks to one. Pure.
  *
- * While the mode is on, the record has the number of acknowledgements, and `min-replicas-to-acknowledge` only follows it.
+ * While durable mode is on, the membership record determines the number of acknowledgements, and `min-replicas-to-acknowledge` only mirrors
+ * it.
  */
 import type { GroupRecord } from '../../failover/durable/group-record.js';
 import { majorityOf } from '../../failover/vote-count.js';
@@ -24,13 +25,13 @@ function isNotYetDurable(list: MemberList, group: Group | null): boolean {
   return group?.size.acknowledgements === 0 && sizeOf(list).acknowledgements > 0;
 }
 
-/** For a group that has grown from one member, or has had a witness under 0.2.0. */
+/** The condition of a group that has grown beyond one member, but is not durable yet. */
 export function plainGroupNotes({ list, group }: GroupView): Note[] {
   const detail = 'It is enabled once all members are running with this member list and this release.';
   return isNotYetDurable(list, group) ? [waiting(NOT_YET_DURABLE, detail)] : [];
 }
 
-/** The promise of a group with this list, for the log. */
+/** Describes the guarantees of a group with this member list, for the log. */
 export function promiseOf(list: MemberList, group: Group | null): string {
   if (isNotYetDurable(list, group)) return NOT_YET_DURABLE;
   const copies = dataMembers(list).length;
@@ -55,7 +56,10 @@ export function nextSize(groupView: GroupView, record: GroupRecord | null): Grou
   };
 }
 
-/** Whether the members are about to keep more copies of a write. Until they do, the group lacks the guarantee of its list. */
+/**
+ * Whether the members are about to require more acknowledgements for each write. Until they do, the group lacks the guarantees of its
+ * member list.
+ */
 export function isRaisingAcknowledgements(groupView: GroupView): boolean {
   const wanted = sizeOf(groupView.list).acknowledgements;
   const [shard] = groupView.shards;
@@ -72,8 +76,8 @@ function maySwitchMode(groupView: GroupView): boolean {
   const servers = agreedServers(groupView);
   if (servers === null) return false;
   const isMaster = shard.viewOf(own.name)?.isLeading === true;
-  // The master ends durable mode first and begins it last, so that it refuses no write.
-  // Without that mode the named master starts as the master, so this one must be named before it writes alone.
+  // The master disables durable mode first and enables it last, so that it refuses no write. Without durable mode the announced master
+  // restarts as the master, so this master must be announced before it writes alone.
   if (wanted === 0)
     return (
       (isMaster && own.sentinel?.master === own.name) ||

@@ -1,13 +1,18 @@
-/** The time of a group or shard: that on which a majority of its clocks agrees. All offsets are relative to this machine's clock. Pure. */
+/**
+ * The time of a group or shard is the time on which a majority of its clocks agrees. All offsets are relative to this machine's clock.
+ * Pure.
+ */
 import { CLOCK_TOLERANCE_MS } from '../../engine/server/dataset-clock.js';
 import { majorityOf } from '../../failover/vote-count.js';
 
 /**
- * The correction that this member's server should have; null if it has none, and too few clocks are known.
+ * The clock correction that this member's server should have; null if it has none yet, and too few clocks are known.
  *
- * The time moves only if a majority of the clocks is ahead of it, or a majority is behind it. So two survivors that disagree keep it.
- * @param offsetsMs the known clocks of the other voters
- * @param presentMs null at the start. The earliest candidate is then taken, because a late expiry loses no data.
+ * The group's time moves only if a majority of the clocks is ahead of it, or a majority is behind it. So two survivors that disagree keep
+ * it.
+ * @param offsetsMs the known clock offsets of the other voters
+ * @param currentMs the current correction. If it is null, as at the start, the earliest possible time is chosen, because a late expiry
+ * loses no data.
  */
 export function decideCorrection(
   voterCount: number,

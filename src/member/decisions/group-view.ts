@@ -12,17 +12,17 @@ import { ShardView } from './shard-view.js';
 export type Health = 'healthy' | 'degraded' | 'unavailable';
 
 export class GroupView {
-  /** The members of this group that answer and take part, without this one. They may be missing in this member's list. */
+  /** The reports of the other members that are reachable and participate in this group. They need not be in this member's list. */
   readonly others: readonly Report[];
   readonly all: readonly Report[];
   readonly list: MemberList;
-  /** Whether each listed member has been asked at least once. */
+  /** Whether each listed member has been contacted at least once, successfully or not. */
   readonly hasAskedAll: boolean;
   /** The master of the newest announcement to Sentinel clients. It has no meaning in a cluster. */
   readonly announcedMaster: MemberName;
-  /** In the order of the layout. A group has one. */
+  /** The shards, in the order of the layout. An unsharded group has one. */
   readonly shards: readonly ShardView[];
-  /** Those of all shards, and the spares of a `--cluster`. */
+  /** The servers of all shards, and the spares of a `--cluster`. */
   readonly servers: readonly ServerReport[];
   readonly health: Health;
 
@@ -45,7 +45,7 @@ export class GroupView {
     const named = shardedLayoutOf(group)?.shards;
     if (named === undefined) {
       this.servers = all.flatMap(({ servers }) => servers);
-      // While the list of a group changes, its leader may be missing in it.
+      // All servers are considered, because the leader may be missing from the member list while that list changes.
       this.shards = group.layout?.shards.map((shard) => this.viewOf(shard)) ?? [
         new ShardView(this.list.names, this.servers, this.announcedMaster),
       ];
@@ -57,7 +57,10 @@ export class GroupView {
     checkInvariants(this);
   }
 
-  /** The view of a tool that has asked the members. It has the list of the first report, and the newest layout. Null before the formation. */
+  /**
+   * Builds the view for a tool that has queried the members, with the member list of the first report and the newest layout. Null before
+   * the group is formed.
+   */
   static of(reports: readonly Report[]): GroupView | null {
     const own = reports.find(({ group }) => group !== null);
     const [group] = reports
@@ -77,7 +80,7 @@ export class GroupView {
     return this.reports.get(name);
   }
 
-  /** Undefined for a spare, and for a server that the layout no longer has. */
+  /** The shard of a server; undefined for a spare, and for a server that the layout no longer has. */
   shardOf({ name, shard: id }: Pick<ServerReport, 'name' | 'shard'>): ShardView | undefined {
     if (this.group.layout === null) return this.shards[0];
     return this.shards.find(
@@ -85,7 +88,10 @@ export class GroupView {
     );
   }
 
-  /** A member of a `--cluster` may still lead after it has lost its place in the layout. No shard has a later claim then. */
+  /**
+   * Whether a server leads its shard. A `--cluster` node that the layout no longer has may still lead, and its own claim is then trusted,
+   * because no shard has a later one.
+   */
   isLeader(server: ServerReport): boolean {
     return this.shardOf(server)?.isLeader(server.name) ?? server.view?.isLeading === true;
   }
@@ -112,16 +118,16 @@ export class GroupView {
     return servers.every(runs) ? servers : null;
   }
 
-  /** Whether all servers are ready and stay, so that a change of the master disturbs no other procedure. */
+  /** Whether all servers are ready and none is about to stop, so that a switchover would disturb no other procedure. */
   get isSteady(): boolean {
     const stays = ({ name, isReady }: ServerReport): boolean =>
       isReady && this.reportOf(name)?.isLeaving !== true;
     return this.expectedServers?.every(stays) === true;
   }
 
-  /** The reports of the members of a list without this one, if they all agree on it. */
+  /** The reports of the members of a new list that excludes this member, if they all agree on that list; null otherwise. */
   get successors(): Report[] | null {
-    // One member's list of only itself may be a mistake, which must not end a group that works without that member.
+    // A member that lists only itself may be misconfigured, and must not dissolve a group that works without it.
     const isConfirmable = ({ names }: MemberList): boolean => names.length > 1 || this.list.names.length <= 2;
     const lists = this.others
       .map(({ list }) => list)
@@ -142,14 +148,17 @@ export class GroupView {
     return this.shardOf(server)?.masterFollowedBy(server.name) ?? null;
   }
 
-  /** Whether a server of this member has lost a master that another one reaches. The master's own report may be that of a dead member. */
+  /**
+   * Whether a local server has lost a master that another server still reaches. The master's own report is no evidence, because its member
+   * may be dead.
+   */
   isApartFromMaster(own: ServerReport): boolean {
     const { lostMaster, master = null } = own.view ?? {};
     if (lostMaster === undefined || master === null) return false;
     return this.shardOf(own)?.servers.some((other) => this.masterReachedBy(other) === master) === true;
   }
 
-  /** Whether most of the other listed members belong to another group. */
+  /** Whether a majority of the listed members belongs to another group. */
   get isStranger(): boolean {
     const { names } = this.list;
     const count = names.filter((name) => this.contacts.get(name)?.kind === 'other-group').length;
@@ -179,7 +188,7 @@ function participantsIn(contacts: Contacts, group: Group): Report[] {
   return reports;
 }
 
-/** These hold for any reports, so a peer cannot break them. */
+/** These invariants hold for any input reports, so a peer cannot trigger an assertion. */
 function checkInvariants(view: GroupView): void {
   const { all, shards } = view;
   invariant(new Set(all.map(({ name }) => name)).size === all.length, 'a view has one report of a member');

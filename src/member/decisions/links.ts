@@ -1,7 +1,7 @@
 /**
- * Judges the network of each member from the links that all voters of its group or shard report. Pure.
+ * Evaluates each member's network from the link measurements of all voters in its group or shard. Pure.
  *
- * A bad link has two ends. A member is to blame only if its links to a majority are bad, so one broken member cannot accuse another.
+ * A bad link has two ends. A member is blamed only if its links to a majority are bad, so one broken member cannot accuse a healthy one.
  */
 import { majorityOf } from '../../failover/vote-count.js';
 import type { MemberName } from '../model/member-list.js';
@@ -9,9 +9,12 @@ import type { Note } from '../model/note-kinds.js';
 import type { LinkReport, ServerReport } from '../model/report.js';
 import { HARMFUL_DELAYS_MS, LINK_LATE_MS } from '../times.js';
 
-/** Fewer stalls may be a single incident. */
+/** A link is considered faulty from this many stalled probes on. Fewer may come from a single incident. */
 export const CONCLUSIVE_STALLS = 5;
-/** Losses are random, so equally bad links differ more than other delays do. */
+/**
+ * One link is significantly better than another if their delays differ by this factor. It is higher than for other delays, because packet
+ * loss is random.
+ */
 const CLEAR_LINK_FACTOR = 8;
 
 const ADVICE = 'Check the interfaces, the firewalls and the MTU on that path.';
@@ -36,7 +39,7 @@ export class Links {
     return this.atMajority(name, (other) => Number(this.link(other, name)?.state === 'down')) > 0;
   }
 
-  /** The evidence is enough against a voluntary change to this member. */
+  /** Whether there is enough evidence of bad links to rule out a voluntary switchover to this member. */
   isSuspect(name: MemberName): boolean {
     return this.atMajority(name, (other) => Number(isDoubtful(this.link(other, name)))) > 0;
   }
@@ -54,7 +57,10 @@ export class Links {
     return quorum.length >= majorityOf(this.voters.length);
   }
 
-  /** The note about one of this member's links. It has no figure, so that all members say the same of a bad machine. */
+  /**
+   * The condition for one faulty link of this member. It contains no measurement, so that all members report a bad machine with the same
+   * text.
+   */
   noteOn(from: MemberName, to: MemberName): Note | null {
     if (this.faultMs(from, to) === 0) return null;
     const culprit = [to, from]
@@ -87,7 +93,7 @@ export class Links {
   }
 }
 
-/** A healthy link stalls now and then, when jitter and a slow fsync add up. */
+/** One stalled probe is tolerated, because a healthy link stalls occasionally when jitter and a slow fsync add up. */
 export function isDoubtful(link: LinkReport | undefined): boolean {
   return link !== undefined && (link.state !== 'up' || link.stalls > 1);
 }

@@ -1,4 +1,4 @@
-/** The group view from one of this member's servers. Pure. */
+/** The group view from the perspective of one of this member's servers. Pure. */
 import type { ShardId } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import { serverIn, type ServerReport } from '../model/report.js';
@@ -12,11 +12,14 @@ export class LocalView {
   constructor(
     readonly groupView: GroupView,
     readonly own: ServerReport,
-    /** It has no members for a spare of a `--cluster`. */
+    /** The server's shard. For a spare of a `--cluster` it has no members. */
     readonly shard: ShardView,
   ) {}
 
-  /** Undefined if the layout does not place this shard on the member, or if the member has not created its server yet. */
+  /**
+   * The view from one local server; undefined if the layout does not place its shard on this member, or if the member has not created that
+   * server yet.
+   */
   static of(groupView: GroupView, id?: ShardId): LocalView | undefined {
     const own = serverIn(groupView.own, id);
     const shard = own && (groupView.shardOf(own) ?? (id === undefined ? NO_SHARD : undefined));
@@ -29,12 +32,12 @@ export class LocalView {
     return this.shard.members.filter((name) => !witnesses.includes(name));
   }
 
-  /** {@link dataMembers} without this one. */
+  /** {@link dataMembers} without the local member. */
   get peers(): MemberName[] {
     return this.dataMembers.filter((name) => name !== this.own.name);
   }
 
-  /** The other servers of the shard that answer. */
+  /** The other reachable servers of the shard. */
   get others(): ServerReport[] {
     return this.shard.servers.filter(({ name }) => name !== this.own.name);
   }
@@ -44,7 +47,7 @@ export class LocalView {
     return new Links(this.shard.members, (name) => this.shard.serverOf(name));
   }
 
-  /** Whether another server writes as the only copy, so that this one is stale. */
+  /** Whether another server accepts writes as the only copy of the data, so that the local server is stale. */
   get isLeftOut(): boolean {
     return this.others.some(
       ({ typedNotes, view }) =>

@@ -1,4 +1,4 @@
-/** When a member with `--shards` makes its replica the master of a shard. Pure. */
+/** Decides when a member with `--shards` makes its replica the master of a shard. Pure. */
 import { isPlaced, shardedLayoutOf, type ShardedLayout } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import type { ServerReport } from '../model/report.js';
@@ -7,7 +7,10 @@ import type { GroupView } from './group-view.js';
 import { zonesIn } from './layout.js';
 import type { LocalView } from './local-view.js';
 
-/** `drain`: the master's machine gives the shard up. `spread`: the masters are uneven, and this is the preferred one. */
+/**
+ * `drain`: the shard is moving off the master's machine. `spread`: the masters are spread unevenly, and this server is the shard's
+ * preferred master.
+ */
 export type SwitchoverReason = 'drain' | 'spread';
 
 export function switchoverReason(local: LocalView): SwitchoverReason | null {
@@ -50,7 +53,7 @@ function isUneven(groupView: GroupView, layout: ShardedLayout): boolean {
   );
 }
 
-/** The sum of the squared counts, which is least for an even spread. */
+/** The sum of the squared counts, which is lowest for an even spread. */
 function crowding(places: readonly string[]): number {
   return places.reduce((sum, place) => sum + places.filter((other) => other === place).length, 0);
 }

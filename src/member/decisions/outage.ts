@@ -1,8 +1,8 @@
 /**
- * Puts the reason why the servers of a group or shard wait (failover/durable/wait.ts) into words. Pure.
+ * Explains to the operator why the servers of a group or shard are waiting (failover/durable/wait.ts). Pure.
  *
- * A member adds only two facts: whether the member of a silent voter runs, and which copy is the longest. It names `accept-loss`
- * only for voters that are gone, and never because time has passed.
+ * A member adds only two facts to the servers' reason: whether the member of a silent voter is running, and which server has the longest
+ * history. It suggests `accept-loss` only for voters that are gone, and never because time has passed.
  */
 import type { SlotSet } from '../../cluster/view/slots.js';
 import type { WaitReason } from '../../failover/durable/wait.js';
@@ -21,7 +21,7 @@ export function outageNotes(local: LocalView): Note[] {
   const servers = shard.servers.filter(({ name, view }) => dataMembers.includes(name) || view !== null);
   const holders = servers.filter(({ hasData }) => hasData);
   const voters = holders.filter(({ view }) => view?.wait?.reason !== 'no-vote');
-  // The server with the longest history has the best chance, so its reason is that of the group.
+  // The server with the longest history is the most likely to be elected, so its reason for waiting stands for the group.
   const speaker = mostCurrentServer(voters.filter(({ view }) => view?.wait !== undefined));
   const reported =
     voters.length === 0 ? waitForAnyVoter(local) : (speaker?.view?.wait ?? waitForPlainMaster(voters));
@@ -44,18 +44,21 @@ function waitForPlainMaster(holders: readonly ServerReport[]): ServerWait | unde
   return { reason: 'votes', voters: [{ name, state: 'silent' }], needsVoters: true };
 }
 
-/** No server that answers has a record, so none can name the voters. */
+/** The reason for waiting when no reachable server has a membership record, so that none can name the voters. */
 function waitForAnyVoter({ shard, dataMembers }: LocalView): ServerWait {
   const voters = dataMembers.map((name): AwaitedMember => {
     const view = shard.viewOf(name);
-    // An empty node leads a group of its own until it follows a master.
+    // An empty cluster node is the leader of its own durable group until it replicates from a master.
     const isEmptyNode = (view?.node ?? null) !== null && shard.serverOf(name)?.hasData === false;
     return { name, state: view?.wait?.reason === 'no-vote' || isEmptyNode ? 'replaced' : 'silent' };
   });
   return { reason: 'votes', voters, needsVoters: true };
 }
 
-/** A replica that lacks masters does not ask its shard. A second copy may be gone, and then `accept-loss` can cost writes. */
+/**
+ * Adds the shard's missing servers to the awaited voters, because a replica that lacks the votes of cluster masters does not query its own
+ * shard. If a second server is gone, `accept-loss` can lose writes.
+ */
 function withUnaskedCopies(wait: ServerWait, { shard, dataMembers }: LocalView): ServerWait {
   const gone = dataMembers.filter((name) => shard.serverOf(name)?.hasData !== true);
   const voters = [...new Set([...namesOf(wait.voters), ...gone])].map((name): AwaitedMember => {
@@ -64,7 +67,10 @@ function withUnaskedCopies(wait: ServerWait, { shard, dataMembers }: LocalView):
   return { ...wait, voters, reason: gone.length > 1 ? 'votes' : 'masters' };
 }
 
-/** Null unless the servers cannot go on without these voters, and each of them is silent or has lost its files. */
+/**
+ * The loss that an operator could accept. Null unless the servers cannot continue without the awaited voters, and each of those is
+ * unreachable or has lost its files.
+ */
 function lossIn(
   { reason, voters, needsVoters }: ServerWait,
   { groupView, shard }: LocalView,
@@ -77,9 +83,10 @@ function lossIn(
     if (state === 'returning') return 'running';
     if (state !== 'silent') return isEmpty ? 'empty' : state === 'outdated' ? state : 'newcomers';
     if (report === undefined) return 'silent';
-    // A member with a new disk and a new job never answers at the port of its former vote.
+    // A member that has a new disk, and has changed between data member and witness, never responds at the port of its former voter.
     if (report.onlyJob === (isWitness === true ? 'copy' : 'witness')) return isEmpty ? 'empty' : 'newcomers';
-    // A new member also has no data while its server is slow to answer.
+    // A member is considered empty only if it holds its server back, because a new member also reports no data while its server is slow to
+    // respond.
     const isHeldBack = server?.typedNotes?.some(({ holdsServerBack }) => holdsServerBack) === true;
     return isEmpty && isHeldBack ? 'empty' : 'running';
   };
@@ -107,7 +114,9 @@ function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): 
   };
 }
 
-/** While a shard is silent, the slots that no running server has may be its. */
+/**
+ * The slots that `accept-loss` would lose. While any shard is unreachable, the slots that no running server has may belong to that shard.
+ */
 function lostSlotsOf({ groupView, shard }: LocalView, best: ServerReport | null): SlotSet | null {
   const plan = best?.view?.node ? planRecovery(groupView, shard, best) : null;
   if (plan === null || typeof plan === 'string') return null;
@@ -125,7 +134,7 @@ function reasonOfLoss(wait: ServerWait, { best }: Loss, lostSlots: SlotSet | nul
     : sentenceOf(wait, best, []);
 }
 
-/** @param voters those that answer; one of them may say why its vote is missing */
+/** @param voters the reachable voters; one of them may explain why its vote is missing */
 function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly ServerReport[]): string {
   const saying = (reason: WaitReason): MemberName[] =>
     namesOf(voters.filter(({ view }) => view?.wait?.reason === reason));

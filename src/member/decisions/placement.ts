@@ -41,7 +41,7 @@ export function placeShards(
 /** Each server is a unit of flow from its shard through a zone to a machine. */
 function placeServers(machines: readonly Machine[], before: readonly ShardPlacement[]): MemberName[][] {
   const size = Math.min(SHARD_SIZE, machines.length);
-  // No goal is counted more often than this, so a weight of this factor outweighs it.
+  // No goal can be violated more often than this factor, so each power of it outweighs all lower goals.
   const factor = size * before.length + 2;
   const [moveCost, loadCost, sharedZoneCost] = [factor, factor ** 2, factor ** 3];
   const network = new FlowNetwork();
@@ -90,7 +90,7 @@ function chooseMasters(
   return choices.map((edges, index) => servers[index][edges.findIndex(({ flow }) => flow > 0)]);
 }
 
-/** Adds a vertex for each zone, and returns that of each machine. */
+/** Adds a vertex for each zone, and returns the zone vertex of each machine. */
 function addZones(network: FlowNetwork, machines: readonly Machine[]): number[] {
   const vertices = new Map<string, number>();
   return machines.map(({ zone }) => {

@@ -1,6 +1,6 @@
 /**
- * Decides which slots a shard has after `accept-loss`, and whose keys are lost. A shard keeps the slots that its data have, whatever
- * the cluster bus says. It gets other ones only if the data of no shard have them. Pure.
+ * Decides which slots a shard has after `accept-loss`, and whose keys are lost. A shard keeps the slots that are in its data, whatever the
+ * cluster bus says. It gets other slots only if they are in the data of no shard. Pure.
  */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { SlotSet } from '../../cluster/view/slots.js';
@@ -12,15 +12,15 @@ import type { GroupView } from './group-view.js';
 import { mostCurrentServer, type ShardView } from './shard-view.js';
 
 /**
- * `led`: a master has its data. `down`: a server has them, or an older state of them. `empty`: no machine has any.
- * `unknown`: a machine that may have them does not answer, or its server does not run.
+ * `led`: a master has the shard's data. `down`: some server has the data, or an older state of them. `empty`: no machine has any.
+ * `unknown`: a machine that may have the data is unreachable, or its server is not running.
  */
 export type ShardDataState = 'led' | 'down' | 'empty' | 'unknown';
 
 export interface Recovery {
   /** The slots that the shard has afterwards. */
   readonly slots: SlotSet;
-  /** Those of them that begin without keys. */
+  /** The subset of `slots` whose keys are lost. */
   readonly lost: SlotSet;
 }
 
@@ -30,7 +30,7 @@ export function dataStateOf(groupView: GroupView, shard: ShardView): ShardDataSt
   if (servers.some(({ hasData, view }) => hasData && view !== null)) return 'down';
   const isEmpty = ({ hasData, view, trouble }: ServerReport): boolean =>
     !hasData && view !== null && trouble === undefined;
-  // The operator has given a silent machine up if the layout has another one in its place.
+  // The operator has abandoned an unreachable machine if the layout has another one in its place.
   const isGivenUp = (name: ShardView['members'][number]): boolean =>
     named?.target.includes(name) === false && groupView.contacts.get(name)?.kind !== 'answered';
   const isAccountedFor = hostsOf(named ?? { members }).every(
@@ -75,7 +75,7 @@ export function planRecovery(
   const others = groupView.shards.filter((each) => each !== shard);
   for (const other of others) {
     const theirs = parseSlots(copyOf(groupView, other)?.view?.node?.ranges ?? '');
-    // If two outdated copies have a slot, the bus knows to which one it has moved.
+    // If the outdated data of two shards both have a slot, the cluster bus decides, because it knows where the slot has moved.
     slots.deleteAll(dataStateOf(groupView, other) === 'led' ? theirs : theirs.difference(assigned));
   }
   const moved = slots.difference(assigned);

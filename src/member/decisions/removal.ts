@@ -1,4 +1,7 @@
-/** Decides what becomes of the files of a server that the layout no longer has. They are deleted only on evidence. Pure. */
+/**
+ * Decides what happens to the files of a server that the layout no longer has. They are deleted only if it is proven that no write is lost.
+ * Pure.
+ */
 import { compareDatasets } from '../../replication/dataset/comparison.js';
 import type { DatasetIdentity } from '../../replication/dataset/identity.js';
 import { isSameShard } from '../model/layout.js';
@@ -6,7 +9,7 @@ import type { ServerReport, ServerView } from '../model/report.js';
 import { SET_ASIDE_RETENTION_MS } from '../times.js';
 import type { GroupView } from './group-view.js';
 
-/** @param keyCount that of the running server; undefined if it does not run, or has not said so */
+/** @param keyCount the number of keys in the running server; undefined if it is not running, or has not reported it */
 export function mayDeleteFiles(
   groupView: GroupView,
   own: ServerReport,
@@ -18,7 +21,8 @@ export function mayDeleteFiles(
   const shard = groupView.shards.find(({ named }) => isSameShard(named, own.shard));
   const master = shard?.master?.view;
   if (shard === undefined || !master || !shard.isWritable) return false;
-  // The master's report may be older than this one, but it has written all of its present history itself.
+  // The master's offset is ignored, because its report may be older than the local one, and it has written all of its current replication
+  // history itself.
   const { relation } = compareDatasets(
     identityOf(master, Number.MAX_SAFE_INTEGER),
     identityOf(view, view.offset + 1),

@@ -1,4 +1,7 @@
-/** Decides when a member with damaged files may copy the data again, and who takes over from a master with a failing disk. Pure. */
+/**
+ * Decides when a member with corrupt files may resynchronize from the others, and which replica succeeds a master with a failing disk.
+ * Pure.
+ */
 import { majorityOf } from '../../failover/vote-count.js';
 import type { MemberName } from '../model/member-list.js';
 import type { ServerReport } from '../model/report.js';
@@ -8,13 +11,13 @@ import type { ShardView } from './shard-view.js';
 export interface DamagedCopy {
   /** The last term that this member's server has promised; null if that is lost too. */
   readonly promisedTerm: number | null;
-  /** The file with the server's vote stays. */
+  /** Whether the file with the server's vote is intact, and is kept. */
   readonly keepsVote: boolean;
   /** Several reads have failed, over some seconds. */
   readonly isLasting: boolean;
 }
 
-/** Whether other members have all that the damaged files may have. */
+/** Whether other members have every write that the corrupt files may contain. */
 export function isCopySpare(
   groupView: GroupView,
   shard: ShardView,
@@ -28,7 +31,7 @@ export function isCopySpare(
     // A master that is cut off may have a successor, whose writes only this member has.
     const { term, acknowledgements } = master.view;
     const isLatest = shard.isWritable || (promisedTerm !== null && term >= promisedTerm);
-    // The master may not have noticed yet that this member's server has ended, and may still need its vote.
+    // The master may not have noticed yet that this member's server has exited, and may still need its vote.
     const voters =
       holders.length + list.witnesses.filter((name) => groupView.reportOf(name) !== undefined).length;
     const isVoteSpare = voters > acknowledgements || (promisedTerm !== null && term > promisedTerm);
@@ -36,13 +39,14 @@ export function isCopySpare(
   }
   const isDurable = group.size.acknowledgements > 0 && list.witnesses.length === 0;
   if (!isDurable || names.length === 0 || holders.length < names.length) return false;
-  // Each acknowledged write has two copies, so the others together have it.
+  // Each acknowledged write is on two servers, so the other servers together have all of them.
   if (holders.every(({ view }) => view?.isRecovering !== true)) return true;
-  // After a power failure they may lack the last writes. One copy alone is never elected then without this member's vote.
+  // After a power failure the other servers may lack the last writes. A single one of them is then never elected without this member's
+  // vote.
   return isLasting && (keepsVote || names.length > 1);
 }
 
-/** The replica that is to take over from the master; null if the master's disk works, or no other one does. */
+/** The replica that should succeed a master with a failing disk; null if the master's disk works, or if no replica's does. */
 export function successorOfFailingMaster(groupView: GroupView, shard: ShardView): ServerReport | null {
   if (shard.master?.hasFailingDisk !== true) return null;
   const fit = shard
@@ -54,7 +58,7 @@ export function successorOfFailingMaster(groupView: GroupView, shard: ShardView)
         shard.isInSync(name) &&
         !shard.isLeader(name),
     );
-  // The switchover waits for the last writes, so all members can choose alike without the offsets.
+  // Chooses by name, so that all members choose the same replica. Offsets do not matter, because the switchover waits for the last writes.
   return fit.toSorted((a, b) => (a.name < b.name ? -1 : 1)).at(0) ?? null;
 }
 
@@ -62,7 +66,7 @@ export function otherCopies({ own, list }: GroupView, { members }: ShardView): M
   return members.filter((name) => name !== own.name && !list.witnesses.includes(name));
 }
 
-/** Why the group can have no working master until a disk is repaired; null if most members have working disks, or may have. */
+/** Why the group can have no working master until a disk is repaired; null if a majority has, or may have, working disks. */
 export function diskOutageOf(groupView: GroupView): string | null {
   const { names } = groupView.list;
   const failing = names.filter((name) => groupView.reportOf(name)?.hasFailingDisk === true);

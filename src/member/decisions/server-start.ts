@@ -1,8 +1,8 @@
 /**
- * Decides whether and in which role the server of a Sentinel group starts. Pure.
+ * Decides whether, and in which role, the server of a group that is not a cluster starts. Pure.
  *
- * The elections of the servers decide who leads. These rules only keep a server without the group's data from
- * ever being a master, and keep too many such servers from standing in for the members that they replace.
+ * The servers' elections decide who leads. These rules only ensure that a server without the group's data never becomes a master, and that
+ * not too many empty servers take the place of the members that they replace.
  */
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import { waiting, type Note } from '../model/note-kinds.js';
@@ -16,11 +16,14 @@ export type ServerStart =
 
 export interface StartFacts {
   readonly isFounding: boolean;
-  /** The folder has the files of the group's data. They may be damaged; then the member reports that it has no data. */
+  /** The data directory has files with the group's data. If they are corrupt, the member reports that it has no data. */
   readonly hasFiles: boolean;
-  /** The role in the server's file: null for a master, and undefined if no server has run with this folder's log. */
+  /**
+   * The master in the server's saved configuration: null if it was the master itself, and undefined if no server has run with this
+   * directory's AOF.
+   */
   readonly savedMaster: MemberName | null | undefined;
-  /** The server has ended by itself, while this member ran. */
+  /** The server has exited unexpectedly while this member was running. */
   readonly hasCrashed: boolean;
   readonly waitedMs: number;
   readonly downAfterMs: number;
@@ -32,7 +35,8 @@ export function decideServerStart(groupView: GroupView, facts: StartFacts): Serv
   if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
-  // A former master would only delay the election of its successor. But the others may need its vote after all.
+  // A crashed master waits briefly, because it would only delay the election of its successor. It then starts anyway, because the other
+  // servers may need its vote.
   const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null;
   if (isSuccessorLikely && facts.waitedMs < Math.min(ELECTION_MS, facts.downAfterMs / 2))
     return { kind: 'wait', note: null };
@@ -48,7 +52,7 @@ function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): S
   const { own, group, list } = groupView;
   const holders = groupView.others.filter(hasData);
   const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
-  // An empty server starts without a master too, because the election may need an answer from its address.
+  // An empty server eventually starts even without a master, because the election may need a response from its address.
   if (!hasFiles && waitedMs < PROPAGATION_MS) return { kind: 'wait', note: null };
   if (hasFiles || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
     return {
@@ -59,8 +63,8 @@ function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): S
 }
 
 /**
- * Without durable mode there is no election: the named master stays the master until an operator accepts its loss. It takes writes
- * at once, so it first hears from most members that this has not happened.
+ * Without durable mode there is no election: the announced master stays the master until an operator accepts its loss. It accepts writes as
+ * soon as it starts, so a majority must first confirm that it has not been replaced.
  */
 function plainStart(groupView: GroupView, { hasFiles }: StartFacts): ServerStart {
   const { own } = groupView;

@@ -1,4 +1,4 @@
-/** Which node the members of a shard follow, and when its preferred member takes it back. Pure. */
+/** Decides which node the members of a shard replicate from, and when the shard fails back to its preferred master. Pure. */
 import type { NodeView } from '../../client/cluster-nodes.js';
 import type { MemberName } from '../model/member-list.js';
 import { hasSlots, type ServerReport } from '../model/report.js';
@@ -10,11 +10,12 @@ import { areAllSlotsServed } from './recovery.js';
 import type { ShardView } from './shard-view.js';
 
 /**
- * The server that this one should follow, or this one if it should become a master. Null: the node stays as it is.
+ * The server from which the local node should replicate, or the local server itself if it should become a master. Null: the node stays as
+ * it is.
  *
- * Reports can be older than an election. So a node that has slots or follows the owner of its shard's slots is left to the cluster,
- * and any other one joins an owner only if this member's view and that owner's report agree.
- * @param nodes this member's view of the cluster
+ * Reports can be older than an election. So a node that has slots, or replicates from the owner of its shard's slots, is left to the
+ * cluster. Any other node joins an owner only if the local CLUSTER NODES and that owner's report agree.
+ * @param nodes the local node's CLUSTER NODES
  */
 export function masterToFollow(
   { groupView, own, shard }: LocalView,
@@ -27,7 +28,7 @@ export function masterToFollow(
     nodes.find(({ id }) => id === nodeOf(server)?.masterId);
   const serverOf = ({ id }: NodeView): ServerReport | undefined =>
     groupView.servers.find(({ view }) => view?.node?.id === id);
-  // The owner may also be dead, or have lost its place in the layout.
+  // The owner of the shard's slots may also be dead, or no longer in the layout.
   const isOfOtherShard = (server: ServerReport | undefined): boolean =>
     server !== undefined && (groupView.shardOf(server) ?? shard) !== shard;
   const ownerAt = (server: ServerReport): NodeView | undefined =>
@@ -44,7 +45,7 @@ export function masterToFollow(
     );
   if (servers.length < shard.members.length || servers.some((server) => nodeOf(server) === undefined))
     return null;
-  // The slots without a master may be those of this shard. Then only an operator begins it anew (recovery.ts).
+  // Slots without a master may belong to this shard. In that case only an operator may restart it empty (recovery.ts).
   if (!areAllSlotsServed(groupView)) return null;
   const followed = servers.find((server) => servers.some((other) => masterOf(other) === nodeOf(server)));
   return followed ?? servers.find((server) => nodeOf(server)?.masterId === null) ?? servers[0];
@@ -57,17 +58,19 @@ export function hasJoinedShard(shard: ShardView, nodes: readonly NodeView[]): bo
   return nodes.some(({ id, masterId }) => ids.includes(id) && (id === own?.masterId || masterId === own?.id));
 }
 
-/** With `--cluster`: whether this member is the preferred master of its shard, and the masters of a whole cluster are spread unevenly. */
+/**
+ * With `--cluster`: whether this member is the preferred master of its shard, all servers are ready, and the masters are spread unevenly.
+ */
 export function shouldTakeBack(local: LocalView): boolean {
   const { groupView, own, shard } = local;
   if (shard.members[0] !== own.name || own.view?.isLeading !== false || isFaulty(local)) return false;
   return groupView.isSteady && isUneven(groupView, ownersIn(groupView));
 }
 
-/** Whether no shard is taken back after this server has switched over to the successor. */
+/** Whether a switchover from this server to the successor would cause no failback. */
 export function isSpreadEvenlyWith({ groupView, own }: LocalView, successor: MemberName): boolean {
   if (groupView.group.layout === null) return true;
-  // With `--shards` a member that has yielded takes no shard back (master-spread.ts).
+  // With `--shards` no shard fails back to a member that has given up the master role because of a weakness (master-spread.ts).
   if (own.shard !== undefined) return hasSlots(own);
   const masters = ownersIn(groupView).map((name) => (name === own.name ? successor : name));
   return hasSlots(own) && !isUneven(groupView, masters);

@@ -1,6 +1,6 @@
 /**
- * The roles in one shard; a group is one shard. A report can be older than an election, so no other code believes what a peer
- * says of its own role. Only group-view.ts creates these views. Pure.
+ * Derives the roles in one shard from the reports; an unsharded group is one shard. A report can be older than an election, so no other
+ * code trusts what a peer says about its own role. Only group-view.ts creates these views. Pure.
  */
 import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
@@ -23,18 +23,21 @@ interface Claim extends Leader {
 export class ShardView {
   /** The latest known leader. It may be known only from its replicas, because its member may hang or be unlisted. */
   readonly leader: Leader | null = null;
-  /** The leader's record, if that confirms the role. Without durable mode there is no election, so it must also be the announced one. */
+  /**
+   * The leader's own report, if it confirms the role. Without durable mode there is no election, so the leader must also be the announced
+   * master.
+   */
   readonly master: ServerReport | null = null;
-  /** The voters of the master's committed record; null if they are unknown. */
+  /** The voters in the master's committed membership record; null if they are unknown. */
   readonly voters: readonly MemberName[] | null = null;
   /** The master has enough replicas to acknowledge writes. */
   readonly isWritable: boolean = false;
 
   /**
-   * @param members those that should vote, with a witness
-   * @param servers those of the members that answer, and any that is leaving
+   * @param members the members that should vote, including a witness
+   * @param servers the servers of the reachable members, and any server that is leaving the shard
    * @param announced the master of the newest announcement; null in a cluster, which has none
-   * @param named the entry in the layout of `--shards`
+   * @param layoutEntry the shard in the layout of `--shards`
    */
   constructor(
     readonly members: readonly MemberName[],
@@ -53,7 +56,7 @@ export class ShardView {
     this.isWritable = view.isInSync;
   }
 
-  /** No server is in sync, so nothing shows that the shard takes writes. */
+  /** Whether no server is in sync, so that nothing indicates that the shard accepts writes. */
   get isDown(): boolean {
     return !this.servers.some(({ name }) => this.isInSync(name));
   }
@@ -63,7 +66,7 @@ export class ShardView {
     return this.master?.view?.node?.slots ?? 0;
   }
 
-  /** Undefined if that member does not answer, or has not created its server yet. */
+  /** The report of a member's server; undefined if that member is unreachable, or has not created its server yet. */
   serverOf(name: MemberName): ServerReport | undefined {
     return this.servers.find((server) => server.name === name);
   }
@@ -72,7 +75,7 @@ export class ShardView {
     return this.serverOf(name)?.view ?? null;
   }
 
-  /** The records of those members whose servers answer. */
+  /** The server reports of those named members that are reachable. */
   serversOf(names: readonly MemberName[]): ServerReport[] {
     return names.flatMap((name) => this.serverOf(name) ?? []);
   }
@@ -88,18 +91,18 @@ export class ShardView {
     return view.isLeading ? this.leader?.name === name : view.term >= (this.leader?.term ?? 0);
   }
 
-  /** The master with which this server is in sync; null if it is none of its replicas. */
+  /** The master with which this server is in sync; null unless it is an in-sync replica. */
   masterFollowedBy(name: MemberName): MemberName | null {
     return this.isInSync(name) ? (this.viewOf(name)?.master ?? null) : null;
   }
 
-  /** Whether another server takes writes in a later term. Without durable mode all terms are 0, and the announcement decides. */
+  /** Whether another server accepts writes in a later term. Without durable mode all terms are 0, and the announced master decides. */
   hasReplaced({ name, term }: Leader): boolean {
     const { leader } = this;
     return this.isWritable && leader !== null && leader.name !== name && (leader.term > term || term === 0);
   }
 
-  /** Undefined while no master confirms a committed record. */
+  /** Whether a member is a voter; undefined while no master confirms a committed membership record. */
   hasVote(name: MemberName): boolean | undefined {
     return this.voters?.includes(name);
   }
@@ -110,8 +113,8 @@ function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): History
 }
 
 /**
- * The server with the most data; null if none of these runs. A replica can seem to be ahead of its master, because their reports are from different moments.
- * Among equals a server with a new disk comes last, because it has only copied the others.
+ * The server with the longest history; null if none of these is running. A master wins over its replica, which can seem to be ahead because
+ * their reports are from different times. In a tie a server with a new disk comes last, because it has only copied the others.
  */
 export function mostCurrentServer(servers: readonly ServerReport[]): ServerReport | null {
   const longest = servers
@@ -145,8 +148,9 @@ function claimOf(source: ServerReport, servers: readonly ServerReport[]): Claim 
 }
 
 /**
- * The term decides, because a former leader may not know of its successor yet. Only a node without slots has terms of its own.
- * A shard without slots begins anew, in term 1, when it moves off the machine of its master.
+ * Ranks two claims to leadership. The term decides, because a former leader may not know of its successor yet. Before that, nodes without
+ * slots lose, because their terms are not comparable: such a node has terms of its own, and a shard without slots restarts at term 1 when
+ * it moves off its master's machine.
  */
 function compareClaims(a: Claim, b: Claim, announced: MemberName | null, leaving?: MemberName): number {
   const ownsSlots = ({ view }: Claim): boolean => (view.node?.slots ?? 0) > 0;

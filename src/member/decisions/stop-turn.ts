@@ -1,8 +1,8 @@
 /**
  * Decides when a member that was asked to stop may do so. Pure.
  *
- * A rollout of Kubernetes stops the next member although another one is down. With a shorter list it stops the removed members
- * and the last kept one together. So with `--stop-wait` the members take turns themselves.
+ * A Kubernetes rollout stops the next member even if another one is down. After a scale-down it stops the removed members and the last
+ * remaining one simultaneously. So with `--stop-wait` the members take turns by themselves.
  */
 import { majorityOf } from '../../failover/vote-count.js';
 import { hostsOf } from '../model/layout.js';
@@ -18,8 +18,8 @@ export type StopTurn =
   | { readonly kind: 'stop'; readonly afterMs: number };
 
 /**
- * The member for which a stop without `--stop-wait` waits: it runs, is not ready yet, and will complete the majority.
- * A member that is down may be so for good, and is never awaited.
+ * The member that a shutdown without `--stop-wait` waits for: one that is running but not ready yet, and will complete the majority. A
+ * member that is down is never awaited, because it may never return.
  */
 export function awaitedStarter(own: Report, others: readonly Report[]): MemberName | null {
   const starters = quorumsOf(own, others, GroupView.of([own, ...others])).map(starterIn);
@@ -28,16 +28,16 @@ export function awaitedStarter(own: Report, others: readonly Report[]): MemberNa
 
 /** A member, with the state of its server in one shard. */
 interface Voter extends Pick<Report, 'name' | 'phase' | 'list' | 'isLeaving' | 'isReady' | 'trouble'> {
-  /** It is ready and in sync. A server stays ready for some seconds after it has lost the master. */
+  /** The server is ready and in sync. Readiness alone is not enough, because it lasts for some seconds after the master is lost. */
   readonly isSound: boolean;
 }
 
-/** The members that have the same data as one of the servers of the member that is to stop. */
+/** The members that share a shard with one of the servers of the stopping member. */
 interface Quorum {
-  /** In the order of the list, which is the same for all shards. So no two members wait for each other. */
+  /** The members in the order of the member list. That order is the same for all shards, so no two members wait for each other. */
   readonly names: readonly MemberName[];
   readonly own: Voter;
-  /** Those that answer. They may be starting, and so be missing in the group view. */
+  /** The other reachable members. They may be starting, and so be missing from the group view. */
   readonly others: readonly Voter[];
 }
 
@@ -85,7 +85,7 @@ function mayServeSoon({ phase, isLeaving, isReady, trouble }: Voter): boolean {
   return phase !== 'stopping' && isLeaving !== true && !needsOperator;
 }
 
-/** @param others the reports of the other members that answer */
+/** @param others the reports of the other reachable members */
 export function decideStopTurn(own: Report, others: readonly Report[]): StopTurn {
   const groupView = GroupView.of([own, ...others]);
   const turn = latestTurn(quorumsOf(own, others, groupView));
@@ -104,8 +104,8 @@ function latestTurn(quorums: readonly Quorum[]): StopTurn {
 }
 
 /**
- * With `--cluster`: the master of another shard that goes first. A rollout stops a member of each shard together. Their elections would end each
- * other, and a node that waits for its own turn has paused its writes already.
+ * With `--cluster`: the master of another shard that should stop before this master. A rollout stops one member of each shard
+ * simultaneously. Their elections would abort each other, and a node that waits for its election has already paused its writes.
  */
 function rivalIn(groupView: GroupView): Report | undefined {
   const { own, all, shards } = groupView;
@@ -131,16 +131,17 @@ function rivalIn(groupView: GroupView): Report | undefined {
 function turnIn({ names, own, others: answering }: Quorum): StopTurn {
   const running = answering.filter(({ phase }) => phase === 'running');
   const endsWithAll = answering.length > 0 && running.every(({ isLeaving }) => isLeaving === true);
-  // Fewer than three can never spare a member.
+  // A group of fewer than three members can never spare one, so waiting would not help.
   if (own.phase !== 'running' || names.length < 3 || endsWithAll) return { kind: 'stop', afterMs: 0 };
-  // A member that is not ready, or alone, helps nobody. On a busy machine that may last only for a moment.
+  // A member that is not ready, or reaches no peer, helps nobody by waiting. It still waits a little, because on a busy machine that state
+  // may be brief.
   if (!own.isReady || answering.length === 0) return { kind: 'stop', afterMs: UNREADY_STOP_DELAY_MS };
 
   const stays = (name: MemberName): boolean =>
     running.some((other) => other.name === name && other.isSound && other.isLeaving !== true);
   const place = names.indexOf(own.name);
   const earlier = names.slice(0, place).find((name) => !stays(name));
-  // Later members that are asked to stop wait for this one, so they count.
+  // Members later in the list count as available even if they were asked to stop, because they wait for this member.
   const unready = names
     .slice(place + 1)
     .filter((name) => !running.some((other) => other.name === name && other.isSound));
@@ -148,9 +149,9 @@ function turnIn({ names, own, others: answering }: Quorum): StopTurn {
   const awaited = earlier ?? (lacksMajority ? unready[0] : undefined);
   if (awaited !== undefined) return { kind: 'wait', reason: `Waiting to stop until ${awaited} is ready.` };
 
-  // A removed member counts for those with the former list. It retires when all have the new one.
+  // A removed member waits longer, because the members that still have the old list count on it. It retires when all have the new list.
   const isRemoved = running.some(({ list }) => !list.names.includes(own.name));
-  // In a group that can shrink, the other requests of this rollout may still come.
+  // A group of more than three members may be shrinking, so the member waits for further stop requests of this rollout.
   return {
     kind: 'stop',
     afterMs: isRemoved ? REMOVED_STOP_DELAY_MS : names.length > 3 ? ROLLOUT_GAP_MS : HEARTBEAT_MS,

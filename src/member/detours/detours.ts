@@ -1,7 +1,8 @@
 /**
- * The network of a group's proxy. If a server cannot be reached directly, its connections go through a member (tunnel.ts).
+ * The network of a group's proxy. If a server cannot be reached directly, connections to it take a *detour*: a tunnel through another
+ * member (tunnel.ts).
  *
- * To the proxy a change of the path is a broken connection, so its sessions still execute each command once.
+ * The proxy sees a change of path as a broken connection, so its sessions still execute each command exactly once.
  */
 import { PROBE_PADDING } from '../../base/resp/observers.js';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
@@ -28,14 +29,16 @@ import {
 import { tunnelHeader } from './tunnel.js';
 
 const RELAYS_PER_SEARCH = 3;
-/** Searches add to the load of a server that is only slow. The next one waits for so many of its response times. */
+/**
+ * A search for another path adds load to a server that is merely slow, so the next search waits this many times the server's response time.
+ */
 const SLOW_SERVER_BACKOFF = 10;
 /**
- * A server that answers on no path may be overloaded, and the TLS handshakes of all proxies' searches would keep it so.
- * Each failed search in a row lengthens the pause by its own duration, up to so many times.
+ * A server that responds on no path may be overloaded, and the TLS handshakes of all proxies' searches would keep it so. Each consecutive
+ * failed search lengthens the pause by its own duration, up to this many times.
  */
 const MAX_FAILED_SEARCH_BACKOFF = 4;
-/** The direct path must pass so many probes in a row, because it may be flapping. */
+/** A proxy returns to the direct path only after this many consecutive successful probes, because that path may be flapping. */
 const PROBES_BEFORE_RETURN = 5;
 
 /** The member that relays; null for the direct path. */
@@ -50,7 +53,7 @@ interface DetourContext {
 }
 
 export class Detours implements Network {
-  /** These three are by the server's address. */
+  /** The following three maps are keyed by the server's address. */
   private readonly detours = new Map<string, { readonly relay: MemberName }>();
   private readonly searches = new Map<string, () => boolean>();
   private readonly connections = new Map<string, Set<Connection>>();
@@ -175,7 +178,7 @@ export class Detours implements Network {
       (error, reply) => {
         this.probes.delete(probe);
         probe.close();
-        // On a detour an error may come from a member that has no tunnels.
+        // An error reply proves only the direct path, because on a detour it may come from a member that does not support tunnels.
         if (!this.isClosed)
           done(reply === PROBE_PADDING || (path === null && (error ?? reply) instanceof ReplyError));
       },

@@ -1,4 +1,4 @@
-/** Admits the tunnels of the group's proxies to the group's servers, and reports those that stay in use. */
+/** Accepts tunnels from the group's proxies to the group's servers, and reports the tunnels that stay in use. */
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -15,10 +15,10 @@ interface RelayContext {
   readonly users: Users;
   readonly schedule: Deadlines;
   acceptsUser(login: UserLogin): boolean;
-  /** Null while the member takes no part in a group. */
+  /** The group view; null while the member does not participate in a group. */
   groupView(): GroupView | null;
   addressOfNode(id: string): HostAndPort | undefined;
-  /** A proxy cannot reach a server. */
+  /** Called when a proxy requests a tunnel, which means that it cannot reach a server directly. */
   onRequested(): void;
 }
 
@@ -27,7 +27,7 @@ export class Relay {
 
   constructor(private readonly context: RelayContext) {}
 
-  /** One for each server, because a thousand proxies may share the fault. */
+  /** One condition for each server, and not for each proxy, because a thousand proxies may share the fault. */
   get notes(): Note[] {
     const proxyHosts = new Map<string, string>();
     for (const [{ remoteAddress }, { server, sinceMs }] of this.open)

@@ -23,7 +23,7 @@ export function tunnelHeader({ username, password }: UserLogin, server: HostAndP
   return Buffer.from(`${KEYWORD} ${words.join(' ')}\r\n`, 'latin1');
 }
 
-/** All other requests at the peer port are RESP arrays. */
+/** Whether a connection starts with a TUNNEL line. All other requests at the peer port are RESP arrays. */
 export function beginsTunnel(firstChunk: Buffer): boolean {
   return firstChunk[0] === KEYWORD.charCodeAt(0);
 }

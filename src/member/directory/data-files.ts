@@ -6,10 +6,13 @@ import { isSystemError } from '../../base/platform/system-errors.js';
 const DATA_FILE = /^(?!temp-).*\.(rdb|aof)(\.(gz|zst|age|bak|old|unloaded-\d+))?$/;
 /** A volume that is mounted one level off has its AOF at this depth. */
 const MAX_DEPTH = 2;
-/** `--dir` may be a directory with much else in it. */
+/** Limits the search, because `--dir` may contain many unrelated files. */
 const MAX_ENTRIES = 2000;
 
-/** Their paths relative to the directory, the nearest first. Empty files have no data. @throws the system's error */
+/**
+ * The paths of the non-empty data files, relative to the directory, the shallowest first.
+ * @throws the system's error
+ */
 export function dataFilesIn(disk: Disk, directory: string): string[] {
   const found: string[] = [];
   const queue = disk.listDirectorySync(directory).map((name) => ({ name, path: name, depth: 0 }));
@@ -22,7 +25,7 @@ export function dataFilesIn(disk: Disk, directory: string): string[] {
       for (const child of disk.listDirectorySync(join(directory, path)))
         queue.push({ name: child, path: join(path, child), depth: depth + 1 });
     } catch (error) {
-      // Such as lost+found, which only root may read. No server of this user has put data there.
+      // Skips inaccessible directories such as lost+found, because no server of this system user can have put data there.
       if (
         !isSystemError(error) ||
         !('code' in error) ||

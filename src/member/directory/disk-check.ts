@@ -1,8 +1,8 @@
 /**
- * Tries a write now and then, because a server without clients does not notice that its disk is full or read-only.
+ * Periodically writes a test file, because a server without clients does not notice that its disk is full or read-only.
  *
- * Thin volumes and failing devices report errors only at the fsync, so only a synced write ends a problem. The other writes are
- * not synced, because that would commit the file system's journal and delay the server's fsyncs.
+ * Thin volumes and failing devices report errors only at the fsync, so only a synced write clears a problem. Routine test writes are not
+ * synced, because that would commit the file system's journal and delay the server's fsyncs.
  */
 import { join } from 'node:path';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
@@ -11,12 +11,15 @@ import { isSystemError, systemErrorText } from '../../base/platform/system-error
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { CRASH_WINDOW_MS, DISK_CHECK_MS, LONGEST_RETRY_MS, RECONCILE_RETRY_MS } from '../times.js';
 
-/** More than the files that the parts need for their start. */
+/** The test file is larger than the files that the member's components must write in order to start. */
 const BYTES = Buffer.alloc(16 * 1024, 'x');
-/** These tell of the process, and not of the disk. */
+/** These errors indicate a limit of the process, and not a disk failure. */
 const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
-/** Whether a new file gets I/O errors too. Such a disk may return with all its files, so an unreadable one is not known to be damaged. */
+/**
+ * Whether even a new file gets I/O errors. Such a disk may come back with all its files, so an unreadable file on it is not known to be
+ * corrupt.
+ */
 export function failsAsWhole(disk: Disk, directory: string): boolean {
   const path = join(directory, MEMBER_DIRECTORY, 'check.tmp-1');
   try {
@@ -33,11 +36,11 @@ export function failsAsWhole(disk: Disk, directory: string): boolean {
 export class DiskCheck {
   /** The system's text for the last failure; null while the disk works. */
   problem: string | null = null;
-  /** The last failure was that the folder of the member's own files does not exist. */
+  /** Whether the last check failed because the directory `member/` does not exist. */
   isFolderGone = false;
   private readonly path: string;
   private endedAtMs: number | null = -Infinity;
-  /** When the server has last failed at the disk. */
+  /** When the server last failed because of a disk error. */
   private failedAtMs = -Infinity;
   private backoffMs = 0;
 
@@ -49,7 +52,10 @@ export class DiskCheck {
     this.path = join(directory, MEMBER_DIRECTORY, 'check.tmp-0');
   }
 
-  /** The server has failed at the disk. A small write may succeed where the server's do not, so each repetition doubles the wait. */
+  /**
+   * Records a disk error of the server. Each repetition doubles the backoff, because the small test write may succeed where the server's
+   * writes fail.
+   */
   noteFailure(problem: string): void {
     const nowMs = this.platform.clock.monotonicMs();
     const isRepeated = nowMs - this.failedAtMs < this.backoffMs + CRASH_WINDOW_MS;
@@ -59,7 +65,7 @@ export class DiskCheck {
     this.onChange();
   }
 
-  /** @param isUrgent a part has ended or reports an error */
+  /** @param isUrgent a component has exited or reports an error */
   reconcile(isUrgent: boolean): void {
     const { disk, clock } = this.platform;
     const intervalMs = isUrgent ? RECONCILE_RETRY_MS : DISK_CHECK_MS;
@@ -69,7 +75,7 @@ export class DiskCheck {
     disk.open(this.path, 'write', (openError, file) => {
       if (file === null) return this.end(openError, isSynced);
       const remove = (writeError: NodeJS.ErrnoException | null): void =>
-        // A file that stayed would keep its blocks on a full disk.
+        // The test file is removed, so that it does not hold blocks on a full disk.
         file.close((closeError) =>
           disk.unlink(this.path, (error) => this.end(writeError ?? closeError ?? error, isSynced)),
         );

@@ -1,5 +1,5 @@
 /**
- * The folder of a member: its own state in `member/`, and the files of its server.
+ * A member's data directory: its own state in `member/`, and the files of its server.
  *
  * The files in `member/`:
  *
@@ -8,8 +8,8 @@
  * - `changes.json`: the ledger of users and settings, as an append-only file.
  * - `sentinel.conf`: the announced master, its epoch, and the external replicas.
  * - `witness.json`: a witness's vote.
- * - `generations.txt`: how far the volumes of this member and its peers have got.
- * - `known-files.txt`: the data files beside the AOF that do not keep the server from starting.
+ * - `generations.txt`: the volume generations of this member and its peers, to detect a rollback.
+ * - `known-files.txt`: the data files beside the AOF that do not prevent the server from starting.
  * - `load-failure.txt`: why the server could not load its data.
  */
 import * as v from 'valibot';
@@ -42,22 +42,22 @@ export interface MemberState {
   readonly id: string;
   /** The name under which the group knows this member. */
   readonly name: MemberName;
-  /** The group's secret. Before the formation it is this member's proposal. */
+  /** The group's secret. Before the group is formed it is this member's proposal. */
   readonly secret: string;
-  /** Absent until the members have noted their names. Its secret is the one above, which earlier releases read. */
+  /** Absent until the members have recorded their names in a keyring. Its secret equals `secret`, which earlier releases read. */
   readonly keyring?: Keyring;
   readonly group: Group | null;
-  /** Absent while the dataset is on the branch of its founding. */
+  /** The dataset's identity. Absent while the dataset is still on the branch that its founding started. */
   readonly identity?: GroupIdentity;
-  /** This member has founded the group, and its server has not led yet. */
+  /** This member has founded the group, and its server has not been the master yet. */
   readonly isFounding: boolean;
-  /** An earlier release has completed its copy of another server in this directory. */
+  /** An earlier release has completed a migration from another server into this directory. */
   readonly hasMovedIn: boolean;
-  /** All members of the list have listed this one. Only then does a list without it mean that it has to leave. */
+  /** All listed members have had this member in their lists. Only after that does a list without this member mean that it must leave. */
   readonly wasListed: boolean;
-  /** The member has left the group, and starts no part until another one lists it again. */
+  /** The member has left the group, and starts no component until another member lists it again. */
   readonly hasLeft?: boolean;
-  /** In a cluster: the node has had slots, or has followed a master. */
+  /** In a cluster: the node has owned slots, or has replicated from a master. */
   readonly wasPlaced: boolean;
   /** The last list with which the member has worked, and the addresses of its machine. Absent in 0.2.0. */
   readonly names?: readonly MemberName[];
@@ -97,13 +97,18 @@ export class Folder extends ServerFiles {
   state: MemberState;
   /** The state that is being written; null if there is none. */
   pending: MemberState | null = null;
-  /** Set if the file of the state is damaged, or has gone from a member's folder. The state is then a new one, which is not on disk. */
+  /**
+   * Set if the state file is corrupt, or missing from a directory that a member has used. `state` is then a new state that is not on disk.
+   */
   stateProblem: string | null = null;
   readonly statePath: string;
-  /** Each report has the identity, and a digest gives its id. */
+  /** Caches the dataset's identity, because each report includes it, and its id takes a hash to compute. */
   private derived: { readonly state: MemberState; readonly identity: GroupIdentity } | null = null;
 
-  /** Reads the state, or makes a new one. @throws ServeError */
+  /**
+   * Reads the member's state, or creates a new one.
+   * @throws ServeError
+   */
   constructor(
     private readonly platform: Platform,
     private readonly settings: MemberSettings,
@@ -122,7 +127,7 @@ export class Folder extends ServerFiles {
     }
   }
 
-  /** The data are a replica's copy of a server outside the group, which may have later writes. */
+  /** Whether the directory holds the data of a replica of a server outside the group, which may have later writes. */
   get hasUnfinishedCopy(): boolean {
     if (this.state.group !== null || this.state.hasMovedIn || !this.hasLog) return false;
     return this.savedConfig('server').some(([first]) => first === 'replicaof');
@@ -130,16 +135,17 @@ export class Folder extends ServerFiles {
 
   get keyring(): Keyring {
     const { secret, keyring } = this.state;
-    // An earlier release keeps the keyring in the file when it changes the secret.
+    // The stored keyring is valid only if it matches the secret, because an earlier release changes the secret without updating the
+    // keyring.
     return keyring?.secret === secret ? keyring : firstKeyring(this.platform.hash, secret);
   }
 
-  /** Has a meaning only with a group. */
+  /** The dataset's identity. Meaningful only when the member has a group. */
   get identity(): GroupIdentity {
     const { state } = this;
     if (this.derived?.state !== state) {
       const id = datasetIdOf(this.platform.hash, this.keyring);
-      // An earlier release keeps the stored one when it separates the group.
+      // The stored identity is valid only if its id matches, because an earlier release does not update it when it separates the group.
       const identity =
         state.identity?.label.id === id ? state.identity : { label: foundingLabel(id), replaces: [] };
       this.derived = { state, identity };
@@ -161,7 +167,7 @@ export class Folder extends ServerFiles {
     } satisfies DatasetDirective);
   }
 
-  /** Saves a change, and repeats that until it succeeds. Does nothing while another change is being saved. */
+  /** Saves a change of the state, and retries until that succeeds. Does nothing while another change is being saved. */
   save(change: Partial<MemberState>, then: () => void): void {
     if (this.pending !== null) return;
     const next = { ...this.state, ...change };
@@ -182,7 +188,10 @@ export class Folder extends ServerFiles {
     write(true);
   }
 
-  /** Takes the state of a file that was damaged, if it is sound now. @throws the system's error */
+  /**
+   * Reads a state file that was corrupt again, and adopts it if it is valid now.
+   * @throws the system's error
+   */
   readAgain(): boolean {
     const state = parseJson(this.textOf(this.statePath) ?? '', stateShape);
     if (state?.format !== FORMAT) return false;
@@ -191,7 +200,10 @@ export class Folder extends ServerFiles {
     return true;
   }
 
-  /** Saves the new state in place of a missing one, and tells whether it was missing. @throws the system's error */
+  /**
+   * Writes the new state if the state file is missing, and returns whether it was.
+   * @throws the system's error
+   */
   beginAnew(): boolean {
     if (this.stateProblem === null || this.disk.statusSync(this.statePath) !== null) return false;
     this.disk.replaceFileSync(this.statePath, encode(this.state), PRIVATE_FILE_MODE);
@@ -207,7 +219,10 @@ export class Folder extends ServerFiles {
     return new ServerFiles(this.disk, { directory: this.directoryOf(shard), config: this.settings.config });
   }
 
-  /** The directories of shards that are not empty, also those that the state does not name. @throws the system's error */
+  /**
+   * The non-empty shard directories, including those that the state does not list.
+   * @throws the system's error
+   */
   get shardDirectories(): string[] {
     const { directory, list } = this.settings;
     if (!isSharded(list)) return [];
@@ -262,7 +277,7 @@ export class Folder extends ServerFiles {
   }
 }
 
-/** The name under which a folder has been used; null for a new or unreadable one. */
+/** The member name that is stored in a data directory; null for a new or unreadable one. */
 export function savedName(disk: Disk, directory: string): MemberName | null {
   const path = statePathIn(directory);
   if (!disk.isWritableSync(path)) return null;

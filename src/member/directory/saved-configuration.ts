@@ -1,4 +1,4 @@
-/** Reads the configuration files that the parts of a member have left. Pure. */
+/** Parses the configuration files that a member's server and Sentinel port have saved. Pure. */
 import { join } from 'node:path';
 import { pairsIn } from '../../instance/administration/guards.js';
 import { formatAddress, parseAddress } from '../../client/address.js';
@@ -6,7 +6,7 @@ import { asWord, textFromBytes } from '../../base/resp/ascii.js';
 import { isMemberName, nameAt, type MemberName } from '../model/member-list.js';
 import type { Announcement, KnownReplica } from '../model/report.js';
 
-/** A separation drops all lines that begin with `known-`, so the copy of a group leaves the original's replicas alone. */
+/** The name begins with `known-`, because a separation drops all such lines. So a copied group leaves the original's replicas alone. */
 export const EXTERNAL_REPLICA = 'known-external-replica';
 
 export function externalReplicaLine(replica: KnownReplica): string {
@@ -25,7 +25,7 @@ export function savedExternalReplicas(saved: readonly (readonly string[])[]): Kn
   });
 }
 
-/** The master in the file of the port for Sentinel clients, or of a sentinel; null without a file. */
+/** The announced master in the saved file of the Sentinel port, or of a sentinel; null without a file. */
 export function savedAnnouncement(saved: readonly (readonly string[])[]): Announcement | null {
   const valuesOf = (name: string): readonly string[] | undefined =>
     saved.find(([first, option]) => first === 'sentinel' && option === name)?.slice(3);
@@ -38,14 +38,17 @@ export function savedAnnouncement(saved: readonly (readonly string[])[]): Announ
   };
 }
 
-/** The master in the file that a server has left: null if it was the master itself, undefined if it was no member. */
+/** The master in a server's saved configuration: null if the server was the master itself, undefined if it did not belong to a member. */
 export function savedMaster(saved: readonly (readonly string[])[]): MemberName | null | undefined {
   if (!saved.some(([first]) => first === 'replica-announce-ip')) return undefined;
   const [, host, port] = saved.find(([first]) => first === 'replicaof') ?? [];
   return host === undefined ? null : nameAt({ host, port: Number(port) }, 'server');
 }
 
-/** The manifest of the log in the file that a server has left, relative to the folder; null if the file does not tell. */
+/**
+ * The path of the AOF manifest in a server's saved configuration, relative to the data directory; null if the configuration does not have
+ * it.
+ */
 export function savedManifestFile(saved: readonly (readonly string[])[]): string | null {
   const [folder, name] = ['appenddirname', 'appendfilename'].map(
     (directive) => saved.find(([first]) => first === directive)?.[1],

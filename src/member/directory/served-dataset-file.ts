@@ -1,6 +1,7 @@
 /**
- * The dataset that a sidecar has served, so that it knows its group after a restart. It is stored under each configured member's name,
- * because sidecars of several groups may share a directory, and because other names in `--members` are an operator's choice.
+ * Stores the id of the dataset that a sidecar has served, so that it recognizes its group after a restart. There is one file for each
+ * configured member name, because sidecars of several groups may share a directory, and because changing the names in `--members` is an
+ * operator's explicit choice.
  */
 import { join } from 'node:path';
 import * as v from 'valibot';
@@ -21,7 +22,7 @@ export class ServedDatasetFile {
     private readonly onFailure: (error: Error) => void,
   ) {}
 
-  /** Null if the sidecar has served none. */
+  /** The stored dataset id; null if the sidecar has not served any dataset. */
   read(): string | null {
     const texts = this.paths.map((path) => this.attempt(() => textIn(this.disk, path)?.trim()));
     return texts.find((text) => v.is(hex, text)) ?? null;

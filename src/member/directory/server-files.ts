@@ -1,4 +1,4 @@
-/** The files of one server: in its member's directory, or in that of its shard. */
+/** The files of one server, in its member's data directory or in its shard's directory. */
 import { basename, dirname, join } from 'node:path';
 import { maxOf } from '../../base/platform/arrays.js';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
@@ -16,7 +16,10 @@ const GROUP_FILE = 'durable-group.json';
 const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 export class ServerFiles {
-  /** The first write of each file is under way. Parts that start again may find one of their predecessors there. */
+  /**
+   * The queued writes of each configuration file; the first one is in progress. A restarted component may find a write of its predecessor
+   * there.
+   */
   private readonly configWrites: Record<PartKind, (() => void)[]> = { server: [], sentinel: [] };
 
   constructor(
@@ -49,7 +52,7 @@ export class ServerFiles {
     if (writes.push(write) === 1) write();
   }
 
-  /** The words of each line that a part has left in its file; empty without a file. Damaged lines are left out. */
+  /** The arguments of each line in a component's saved configuration; empty without a file. Corrupt lines are skipped. */
   savedConfig(kind: PartKind): string[][] {
     const lines = this.textOf(this.configPath(kind))?.split('\n') ?? [];
     return lines.map((line) => (line.startsWith('#') ? [] : (splitWords(line) ?? []))).filter(isSoundLine);
@@ -90,7 +93,7 @@ export class ServerFiles {
     return this.has(manifestFile) || this.has(oldLogFile);
   }
 
-  /** A first start leaves the first base and an empty increment. */
+  /** Whether the AOF holds any data. A first start leaves only base number 1 and an empty increment. */
   get hasLoggedWrites(): boolean {
     return this.logPaths().some((path) => {
       const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
@@ -100,7 +103,7 @@ export class ServerFiles {
     });
   }
 
-  /** The files of the log with this manifest, also if the manifest is missing. */
+  /** The files of the AOF with this manifest name, even if the manifest is missing. */
   logPaths(manifestFile = this.location.config.manifestFile): string[] {
     const logDirectory = join(this.location.directory, dirname(manifestFile));
     if (this.disk.statusSync(logDirectory)?.isDirectory !== true) return [];
@@ -110,7 +113,7 @@ export class ServerFiles {
       .map((name) => join(logDirectory, name));
   }
 
-  /** The Unix time of the last change of the log; undefined if the disk does not tell. */
+  /** The Unix time of the last change of the AOF; undefined if the disk does not report it. */
   get lastWriteMs(): number | undefined {
     try {
       const timesMs = this.logPaths()
@@ -137,7 +140,7 @@ export class ServerFiles {
       join(directory, config.oldLogFile),
       ...this.logPaths(),
     ];
-    // Beside data that the server loads, another snapshot is most likely a copy of them.
+    // If the server has data to load, another snapshot is most likely a copy of those data, and is ignored.
     const hasData = this.hasLog || this.hasSnapshot;
     const { orphanedLogPaths } = this;
     return dataFilesIn(this.disk, directory).filter((name) => {
@@ -147,7 +150,10 @@ export class ServerFiles {
     });
   }
 
-  /** Keeps the server's first AOF from overwriting the files of another. @throws the system's error */
+  /**
+   * Moves the files of an AOF without a manifest away, so that the server's first AOF does not overwrite them.
+   * @throws the system's error
+   */
   setOrphanedLogAside(nowMs: number): void {
     const target = join(this.location.directory, `damaged-${timestampOf(nowMs)}`);
     for (const path of this.orphanedLogPaths) {
@@ -156,7 +162,10 @@ export class ServerFiles {
     }
   }
 
-  /** Before the first start: the files of an AOF without its manifest, unless the repair would refuse them. They look like those of an interrupted start. */
+  /**
+   * Before the first start: the files of an AOF that has no manifest, and so looks like the result of an interrupted start. Files that the
+   * repair would treat as corrupt are excluded.
+   */
   private get orphanedLogPaths(): string[] {
     return this.hasLog || (this.hasLoggedWrites && !this.hasSnapshot) ? [] : this.logPaths();
   }
@@ -171,7 +180,7 @@ export class ServerFiles {
     return text !== null && (parseState(text)?.record ?? null) !== null;
   }
 
-  /** Imported data may come from another durable group. With its file the server would wait for that group's members. */
+  /** Renames `durable-group.json`, because imported data may come from another durable group, whose members the server would wait for. */
   setGroupFileAside(): void {
     const path = join(this.location.directory, GROUP_FILE);
     if (this.has(GROUP_FILE)) this.disk.renameSync(path, `${path}.former`);
@@ -194,12 +203,12 @@ export function moveTree(disk: Disk, from: string, to: string): void {
   disk.removeTreeSync(from);
 }
 
-/** The time as a part of a file's name. */
+/** Formats a time for use in a file name. */
 export function timestampOf(nowMs: number): string {
   return new Date(nowMs).toISOString().replace(/[-:]/g, '');
 }
 
-/** Null without a file. A file on a bad sector is as good as an empty one. */
+/** The text of a file; null if it does not exist. A file on a bad sector is treated as empty. */
 export function textIn(disk: Disk, path: string): string | null {
   if (disk.statusSync(path) === null) return null;
   try {
@@ -210,7 +219,10 @@ export function textIn(disk: Disk, path: string): string | null {
   }
 }
 
-/** The lines that a part's next start takes over. With a damaged one it would not start. */
+/**
+ * The patterns of the saved lines that a component's next start reuses. They are validated, because a corrupt line would prevent that
+ * start.
+ */
 const KEPT_LINES: Readonly<Record<string, RegExp>> = {
   replicaof: /^\S+ [\w.:%-]+ \d{1,5}$/,
   'sentinel myid': /^\S+ \S+ [0-9a-f]{40}$/,

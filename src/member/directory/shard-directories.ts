@@ -13,7 +13,7 @@ import type { Folder } from './folder.js';
 import { moveTree, timestampOf } from './server-files.js';
 
 const SET_ASIDE = /^shard-\d+\.removed-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d+)Z$/;
-/** What a server or its repair has saved from being overwritten. */
+/** The files that a server or a repair has moved aside, to protect them from being overwritten. */
 const RESCUED = /^(lost-|replaced-|damaged-)/;
 const KEPT_FOR_GOOD = 'which only an operator deletes.';
 const DELETE_RETRY_MS = 3_600_000;
@@ -32,7 +32,10 @@ export class ShardDirectories {
     private readonly log: Logger,
   ) {}
 
-  /** For the directory of a server that may have writes which the group lacks. @throws the system's error */
+  /**
+   * Moves aside the directory of a removed server, because it may have writes that the group lacks.
+   * @throws the system's error
+   */
   setAside(shard: ShardId): void {
     const { disk, clock } = this.platform;
     const path = this.folder.directoryOf(shard);
@@ -46,7 +49,10 @@ export class ShardDirectories {
     );
   }
 
-  /** Makes room for a new server. This member has written nothing that is there. @throws the system's error */
+  /**
+   * Clears a shard's directory for a new server. Existing data are moved aside, because this member has not written them.
+   * @throws the system's error
+   */
   clear(shard: ShardId): void {
     const { disk, clock } = this.platform;
     const path = this.folder.directoryOf(shard);
@@ -64,7 +70,10 @@ export class ShardDirectories {
     this.platform.disk.removeTreeSync(path);
   }
 
-  /** Deletes what has been kept long enough, and names the rest. @throws the system's error */
+  /**
+   * Deletes the set-aside directories whose retention has expired, and reports the others.
+   * @throws the system's error
+   */
   reconcile(isGroupSettled: boolean): Note[] {
     const { disk, clock } = this.platform;
     const names = (this.names ??= disk
@@ -112,7 +121,10 @@ export class ShardDirectories {
     this.log.warning(`Moved ${names.join(', ')} from ${path} to ${target}, ${KEPT_FOR_GOOD}`);
   }
 
-  /** What was saved from an incident, and the data files beside the AOF, which may be an operator's. */
+  /**
+   * The files that only an operator may delete: those rescued in an incident, and data files beside the AOF, which may belong to the
+   * operator.
+   */
   private lastingNamesIn(path: string): string[] {
     const { disk } = this.platform;
     if (disk.statusSync(path)?.isDirectory !== true) return [];

@@ -8,9 +8,9 @@ import type { ClientConnection } from '../../client/connection.js';
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { LINK_PROBE_TIMEOUT_MS } from '../times.js';
 
-/** Fits into TCP's initial window, so it takes one round trip. */
+/** The burst fits into TCP's initial window, so it takes one round trip. */
 const BURST = 'x'.repeat(12_000);
-/** A longer delay is a sign of a queue. */
+/** A round trip that exceeds the link's minimum by more than this indicates queueing. */
 const QUEUEING_DELAY_MS = 5;
 
 export class CapacityProbe {

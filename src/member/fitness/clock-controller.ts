@@ -12,11 +12,14 @@ import { CLOCK_CONFIRMATION_MS, CLOCK_DISPUTE_MS, CLOCK_DISPUTE_WAIT_MS } from '
 export class ClockController {
   /** The group's time minus this machine's; null while it is unknown. */
   correctionMs: number | null = null;
-  /** No server starts and no time is chosen, because only a further clock can show which one is wrong. */
+  /**
+   * While this is set, the server does not start and no time is chosen, because the known clocks disagree, and only another member's clock
+   * can show which one is wrong.
+   */
   isWaiting = false;
   private readonly conditions: ConditionTimer<'differs' | 'disputed'>;
   private local: LocalView | null = null;
-  /** The last run of the server that has been sent a correction. */
+  /** The last run of the server process that was sent a clock correction. */
   private toldRun = 0;
 
   constructor(
@@ -26,7 +29,7 @@ export class ClockController {
     this.conditions = new ConditionTimer(context.schedule);
   }
 
-  /** The clocks change without an event. */
+  /** Polls the clocks, because they change without an event. */
   heartbeat(): void {
     if (this.local !== null && this.decide(this.local) !== this.correctionMs) this.context.onChange();
   }
@@ -42,7 +45,8 @@ export class ClockController {
     this.isWaiting = !this.conditions.hasHeld('disputed', isDisputed, CLOCK_DISPUTE_WAIT_MS) && isDisputed;
     if (this.isWaiting) return;
     const wantedMs = this.decide(local);
-    // A delayed heartbeat looks like an offset until the next one. But a new server must not run on a wrong clock meanwhile.
+    // A change waits for confirmation, because a delayed heartbeat looks like a clock offset until the next one. A new server is corrected
+    // immediately, so that it never runs on a wrong clock.
     if (!this.conditions.isDue('differs', wantedMs !== this.correctionMs, isNew ? 0 : CLOCK_CONFIRMATION_MS))
       return;
     if (server === null) this.correctionMs = wantedMs;
@@ -55,7 +59,10 @@ export class ClockController {
     return this.isWaiting ? [waiting(text, 'Start them, or correct the clocks.')] : [];
   }
 
-  /** A group starts cold, cannot serve yet, and would have to guess its time. Keys that are written under a wrong guess expire early. */
+  /**
+   * Whether a group that is starting cold, and cannot serve yet, would have to guess its time. Keys that are written under a wrong guess
+   * expire early.
+   */
   private isDisputed(local: LocalView): boolean {
     const { own, shard } = local;
     const servers = shard.serversOf(shard.members);
@@ -67,7 +74,7 @@ export class ClockController {
       running.some(({ fitness }) => fitness?.clockCorrectionMs !== undefined)
     )
       return false;
-    // A member's clock follows its first report, and may be known before it runs a server.
+    // A member's clock offset arrives after its first report, and may be known before that member runs a server.
     return shard.members.some((name) => {
       const offsetMs = this.peers.clockOffsetMs(name) ?? (shard.serverOf(name) === undefined ? 0 : Infinity);
       return name !== own.name && Math.abs(offsetMs) > CLOCK_DISPUTE_MS;
@@ -84,7 +91,7 @@ export class ClockController {
       const offsetMs = this.peers.clockOffsetMs(name);
       if (offsetMs === null) continue;
       offsetsMs.push(offsetMs);
-      // A server that starts continues the time of one that runs.
+      // A starting server adopts the group's time from a running one.
       const { view, fitness } = shard.serverOf(name) ?? {};
       if (view && fitness?.clockCorrectionMs !== undefined)
         presentMs ??= Math.round(offsetMs + fitness.clockCorrectionMs);

@@ -10,24 +10,24 @@ import type { Weakness } from '../model/report.js';
 import { HARMFUL_DELAYS_MS, HEARTBEAT_MS } from '../times.js';
 
 const WAKE_UPS = 20;
-/** So many of them must be late. One long pause delays only one. */
+/** This many of the sampled wake-ups must be late for a CPU delay to be reported. One long pause delays only one wake-up. */
 const LATE_WAKE_UPS = 8;
 const ROUND_TRIPS = 10;
-/** The first answers include a handshake, and come from a member that is starting. */
+/** The minimum number of round trip samples, because the first responses include a handshake, and come from a member that is starting. */
 const FEWEST_ROUND_TRIPS = 3;
 /** A reported delay stays until the measured one differs by this factor, because each change is sent to all members. */
 const NEWS_FACTOR = 1.5;
-/** A quota stops a process at a fixed rhythm. Steps of the golden ratio spread the wake-ups evenly over any such period. */
+/** A CPU quota throttles a process at a fixed period. Steps of the golden ratio spread the wake-ups evenly over any such period. */
 const PHASE_STEP = (Math.sqrt(5) - 1) / 2;
 
 type Delay = Exclude<Weakness, 'link' | 'clock'>;
 
 export interface DelaySources {
   mates(): readonly MemberName[];
-  /** The time that the last answer took; null unless that member answers. */
+  /** The round trip of the last response; null unless that member is reachable. */
   roundTripMs(name: MemberName): number | null;
   fsyncMs(): number;
-  /** The part of a core that the member's server has used lately. */
+  /** The fraction of a CPU core that the member's server has used recently. */
   serverCores(): number;
 }
 
@@ -68,7 +68,10 @@ export class DelayMeter {
     });
   }
 
-  /** Delays that the proxy and the server cause by using up a core or their quota would follow the clients to any other master. */
+  /**
+   * Whether the local proxy and server use up a core or their quota. Such delays are ignored, because they would follow the clients to any
+   * other master.
+   */
   private isOwnLoad(usedCores: number): boolean {
     return usedCores > Math.min(1, this.platform.processes.cpuQuotaCores?.() ?? Infinity) / 2;
   }
@@ -89,14 +92,14 @@ export class DelayMeter {
     };
   }
 
-  /** An absent member keeps its times. Otherwise the two survivors of three would be equally distant. */
+  /** An absent member keeps its round trip samples. Otherwise the two survivors of three would be equally distant. */
   private roundTripsTo(name: MemberName): readonly number[] {
     const known = this.roundTripsMs.get(name) ?? [];
     const lastMs = this.sources.roundTripMs(name);
     return lastMs === null ? known : [...known, lastMs].slice(-ROUND_TRIPS);
   }
 
-  /** The round trip to the nearest majority of the copies. The quickest answer of each one counts, because load delays the others. */
+  /** The round trip to the nearest majority of the data members. It uses each member's fastest response, because load delays the others. */
   private get distanceMs(): number {
     const quickestMs = [...this.roundTripsMs.values()].map((times) =>
       times.length < FEWEST_ROUND_TRIPS ? 0 : ascending(times)[0],

@@ -1,4 +1,7 @@
-/** Applies decisions/fitness.ts: gives the server its handicap for elections, names its weaknesses, and replaces a weak or outvoted master. */
+/**
+ * Applies decisions/fitness.ts: sets the server's election penalty, reports its weaknesses, and switches over from a master that is
+ * degraded, or whose data differ from the majority's.
+ */
 import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
@@ -38,7 +41,10 @@ import { DelayMeter } from './delay-meter.js';
 import { LinkMeter } from './link-meter.js';
 import { TakeoverController } from './takeover-controller.js';
 
-/** A member's next attempt waits so many times longer than its first. A hand-over can fail, and an election can undo it. */
+/**
+ * A member waits this many times longer before its next switchover than before its first, because a switchover can fail, and an election
+ * can undo it.
+ */
 const REPETITION_FACTOR = 30;
 
 export class FitnessController {
@@ -63,7 +69,7 @@ export class FitnessController {
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
   private nextResignationAtMs = -Infinity;
-  /** The last reconciliation of this server as a replica; null if its master has gone away since. */
+  /** The state at this server's last reconciliation as a replica; null if that master has gone away since. */
   private asReplica: {
     readonly master: Leader;
     readonly memberRunId: string | undefined;
@@ -104,7 +110,7 @@ export class FitnessController {
     if (!isQuiet || this.server?.view?.isIdle === false) this.links.hurry();
   }
 
-  /** The member takes no part in the group until the next reconciliation. */
+  /** Stops the link probes until the next reconciliation, because the member no longer participates in the group. */
   suspend(): void {
     this.links.close();
   }
@@ -121,7 +127,7 @@ export class FitnessController {
     this.server = server;
     this.peerNames = server === null ? [] : local.peers;
     const shortage = server === null ? null : shortageOn(local.groupView, local.shard, local.own.name);
-    // Without a master nothing shows the size of the data, and the election needs the last verdict.
+    // Without a master the size of the data is unknown, so the last result is kept for the election.
     if (local.shard.master !== null) this.shortage = shortage;
     const isOutvoted = this.numberInView('is_outvoted') === 1;
     const isLastResort = isOutvoted || this.shortage !== null;
@@ -188,7 +194,10 @@ export class FitnessController {
       this.server?.ensure('handicap', ['CONFIG', 'SET', 'durable-handicap', String(handicap)]);
   }
 
-  /** The weaknesses with which an operator has made this server the master. A master that stops gives the same order, but has no choice. */
+  /**
+   * The weaknesses that this server already had when an operator made it the master. A switchover for the former master's shutdown uses the
+   * same command, but is no such choice.
+   */
   private acceptedWeaknesses(
     { groupView, own: { view }, shard }: LocalView,
     weaknesses: readonly Weakness[],
@@ -207,7 +216,10 @@ export class FitnessController {
     return this.numberInView('leads_by_order') === 1 ? (this.asReplica?.weaknesses ?? []) : [];
   }
 
-  /** Unlike a weak master, an outvoted one does not wait for a steady group, because its clients may read wrong values. */
+  /**
+   * Switches over from a master whose data differ from the majority's. Unlike a degraded master it does not wait for a steady group,
+   * because its clients may read wrong values.
+   */
   private resign(local: LocalView, others: readonly Copy[]): void {
     const { schedule, log } = this.context;
     const { groupView, shard, own } = local;
@@ -252,7 +264,7 @@ export class FitnessController {
   }
 }
 
-/** The group view has no leader while that is out of reach, and the server's record still names it. */
+/** The master according to the server's membership record, which still names an unreachable master when the group view has no leader. */
 function recordedMaster(server: ServerProcess | null, shard: number | undefined): MemberName | null {
   const record = server?.view?.record;
   const name = record?.members.find(({ id }) => id === record.master)?.name;

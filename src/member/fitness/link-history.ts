@@ -3,14 +3,14 @@ import { CONCLUSIVE_STALLS } from '../decisions/links.js';
 import { LINK_LATE_MS, LINK_WINDOW_MS } from '../times.js';
 
 const KEPT_ROUND_TRIPS = 10;
-/** A mean over fewer probes would overrate the first stall. */
+/** The minimum divisor for the mean delay, because a mean over fewer probes would overrate the first stall. */
 const FEWEST_PROBES = 100;
-/** A link is repaired when it has gone without a stall for so many of its usual gaps between stalls. */
+/** A link is considered repaired when it has gone without a stall for this many times its usual gap between stalls. */
 const GAPS_UNTIL_REPAIRED = 10;
 
 export class LinkHistory {
   stalls = 0;
-  /** The quickest recent answer. */
+  /** The fastest recent round trip. */
   roundTripMs = 0;
   private stalledMs = 0;
   private readonly probes: {
@@ -26,7 +26,7 @@ export class LinkHistory {
 
   add(atMs: number, elapsedMs: number, isStall: boolean): void {
     const { probes } = this;
-    // One long outage must not outweigh many short ones.
+    // Each stall is capped, so that one long outage does not outweigh many short ones.
     const stalledMs = isStall ? Math.ceil(Math.min(LINK_LATE_MS, elapsedMs - this.roundTripMs)) : 0;
     probes.push({ atMs, elapsedMs, stalledMs });
     this.count(stalledMs);

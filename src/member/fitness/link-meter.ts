@@ -10,7 +10,7 @@ import { isNews } from './delay-meter.js';
 import { LinkProbe, type LinkProbeOwner } from './link-probe.js';
 
 export class LinkMeter {
-  /** Only the links that have had a problem. */
+  /** The link reports, only for links that have had a problem. */
   report: readonly LinkReport[] = [];
   private readonly probes = new Map<MemberName, LinkProbe>();
   private readonly runIds = new Map<MemberName, string | undefined>();
@@ -55,12 +55,12 @@ export class LinkMeter {
     return this.masterProbe?.passesShortProbes === true;
   }
 
-  /** Clients may be waiting for a master that was idle at its last probe. */
+  /** Probes the master now if it was idle at its last probe, because clients may be waiting for it. */
   hurry(): void {
     if (this.masterProbe?.isServerIdle === true) this.masterProbe.probe();
   }
 
-  /** A stateful firewall may pass the established connections to the master, and drop new ones. */
+  /** Tests a new connection to the master, because a stateful firewall may pass established connections and drop new ones. */
   checkNewConnection(): void {
     this.masterProbe?.reconnect();
   }
@@ -80,7 +80,7 @@ export class LinkMeter {
     const probe: LinkProbe = new LinkProbe(context.machine.platform, {
       connect: () => connectAs(context, 'member', serverAddress(name, context.settings)),
       intervalMs: () => this.intervalMs(probe),
-      // The servers count the same timeout from the last heartbeat.
+      // One heartbeat shorter than the timeout, because the servers measure that from their last heartbeat.
       downAfterMs: Math.max(downAfterMs, DEFAULT_DOWN_AFTER_MS) - HEARTBEAT_MS,
       isBusy: () => {
         const server = this.local?.shard.serverOf(name);
@@ -96,7 +96,8 @@ export class LinkMeter {
   private intervalMs(probe: LinkProbe): number {
     const { burst, master, idleMaster, replica, idleReplica } = LINK_PROBE_INTERVALS_MS;
     if (this.context.machine.platform.clock.monotonicMs() < this.burstEndMs) return burst;
-    // A busy machine causes single stalls, as when all its servers start. Real packet loss has caused more of them in the burst.
+    // A busy machine causes single stalls, as when all its servers start. Real packet loss would have caused more stalls during the burst
+    // of probes.
     if (this.reportedStalls >= (probe.isServerIdle ? CONCLUSIVE_STALLS : 1)) return master;
     if (probe === this.masterProbe) return probe.isServerIdle ? idleMaster : master;
     return probe.isServerIdle ? idleReplica : replica;
@@ -104,7 +105,7 @@ export class LinkMeter {
 
   private onResult(probe: LinkProbe, event: Parameters<LinkProbeOwner['onResult']>[0]): void {
     if (event === 'stalled' && probe.history.stalls <= 2 * CONCLUSIVE_STALLS) this.beginBurst();
-    // All links may have failed together, and then they do not all recover at the same moment.
+    // All links may have failed together, and then they do not all recover simultaneously.
     if (event === 'unanswered' && probe === this.masterProbe) this.probeAll();
     if (event === 'recovered') this.masterProbe?.restartTimeout();
     this.updateReport();

@@ -1,6 +1,6 @@
 /**
  * Measures the link from this member to another member's server, with short and padded probes at the port that replicas and proxies use.
- * Packet loss and flapping show as stalls. A blocked port and dropped large packets leave the probes unanswered.
+ * Packet loss and flapping show as stalled probes. A blocked port and dropped large packets leave the probes without a response.
  */
 import { PROBE_PADDING } from '../../base/resp/observers.js';
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
@@ -22,9 +22,9 @@ import { ThroughputBaseline } from './throughput-baseline.js';
 export interface LinkProbeOwner {
   connect(): ClientConnection;
   intervalMs(): number;
-  /** The link is down when no probe has been answered for this time. */
+  /** The link is considered down when no probe has had a response for this time. */
   readonly downAfterMs: number;
-  /** The server's member explains its silence. */
+  /** Whether the server's member reports it as busy, which explains a missing response. */
   isBusy(): boolean;
   /** Called after each probe, and when the state changes. */
   onResult(event: 'answered' | 'stalled' | 'unanswered' | 'recovered'): void;
@@ -35,15 +35,18 @@ export class LinkProbe {
   state: LinkReport['state'] = 'up';
   /** No application uses the server. */
   isServerIdle = true;
-  /** There are several while a probe is late, because TCP backs off, and a firewall may have forgotten the first one. */
+  /**
+   * The probe connections. There are several while a probe is late, because TCP backs off, and a firewall may have dropped the state of the
+   * first one.
+   */
   private connections: ClientConnection[] = [];
   private readonly baseline = new ThroughputBaseline();
   private readonly capacity: CapacityProbe;
   private hasHeavyTraffic = false;
   private timer: Timer | null = null;
-  /** When the unanswered probe was first sent; null between probes. */
+  /** When the pending probe was first sent; null between probes. */
   private sentAtMs: number | null = null;
-  /** When this process has seen that the answer is overdue. If it was held up itself, the answer follows immediately. */
+  /** When this process noticed that the response is overdue. If the process itself was paused, the response follows immediately. */
   private overdueAtMs = Infinity;
   private downAtMs = Infinity;
   private wasConnected = false;
@@ -59,7 +62,7 @@ export class LinkProbe {
     this.capacity = new CapacityProbe(platform.clock, () => owner.connect());
   }
 
-  /** The server answers short probes while a padded one is late. */
+  /** Whether the server responds to short probes while a padded one is late. */
   get passesShortProbes(): boolean {
     return this.nowMs - this.heardAtMs < 2 * LINK_LATE_MS;
   }
@@ -90,7 +93,7 @@ export class LinkProbe {
     this.probe();
   }
 
-  /** The silence so far says nothing about this link. */
+  /** Restarts the timeout, because the silence so far has a cause other than this link. */
   restartTimeout(): void {
     this.downAtMs = this.nowMs + this.owner.downAfterMs;
     if (this.state === 'down') this.state = 'late';
@@ -121,7 +124,7 @@ export class LinkProbe {
       [MEMBER_COMMAND, 'PROBE', isPadded ? PROBE_PADDING : ''],
       (error, reply) => {
         if (error === null) onAnswer(reply);
-        // A refused login has crossed the link too.
+        // An authentication error also proves that the link works.
         else if (error instanceof ReplyError) this.onAnswer(connection, null);
         else this.wasConnected = false;
       },
@@ -142,7 +145,7 @@ export class LinkProbe {
   private onLate(): void {
     const { owner, nowMs } = this;
     if (owner.isBusy()) this.restartTimeout();
-    // After a pause of this process the answer may be waiting, so a link is late before it is down.
+    // A link becomes `late` before `down`, because after a pause of this process the response may already be waiting.
     this.state = nowMs >= this.downAtMs && this.state !== 'up' ? 'down' : 'late';
     const leftMs = this.downAtMs - nowMs;
     this.after(leftMs > 0 ? Math.min(LINK_LATE_MS, Math.ceil(leftMs)) : LINK_LATE_MS, () => this.onLate());
@@ -172,7 +175,8 @@ export class LinkProbe {
     if (state !== 'up') this.owner.onResult('recovered');
     this.owner.onResult(isStall ? 'stalled' : 'answered');
     this.sentAtMs = null;
-    // TCP repairs a loss among several packets within a round trip. Only a single packet stalls as a short command does.
+    // Padded and short probes alternate, because TCP repairs a loss among several packets within a round trip, and only a single packet
+    // stalls as a short command does.
     this.after(this.owner.intervalMs(), () =>
       this.probe(!this.wasPadded && this.nowMs - this.paddedAtMs >= LINK_PADDING_INTERVAL_MS),
     );

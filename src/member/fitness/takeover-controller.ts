@@ -1,4 +1,7 @@
-/** Makes this member's replica replace a master with bad links. The master may not hear the reports, so it cannot be asked to hand over. */
+/**
+ * Makes this member's replica replace a master with bad links. The replica takes the initiative, because the master may not receive the
+ * reports, and so cannot be asked to switch over.
+ */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import type { Takeover } from '../../instance/administration/takeover.js';
 import type { ServerProcess } from '../components/server-process.js';
@@ -37,7 +40,7 @@ export class TakeoverController {
     const hasLasted = conditions.hasHeld('unreliable', rank >= 0, UNRELIABLE_MASTER_MS);
     const isDue =
       rank >= 0 && (isUnreachable || hasLasted) && hasReached(deadlines, this.attemptedAtMs + this.backoffMs);
-    // The best replica may lack the last writes, and then the next one has to try.
+    // Replicas try in the order of their rank, because the best one may lack the last writes, and lose.
     if (!conditions.isDue('turn', isDue, rank * TAKEOVER_STAGGER_MS) || master === null || own.view === null)
       return;
 
@@ -46,7 +49,8 @@ export class TakeoverController {
     this.backoffMs = isRepetition ? Math.min(LONGEST_RETRY_MS, 2 * this.backoffMs) : ELECTION_MS / 2;
     this.attemptedAtMs = nowMs;
     this.attemptedTerm = own.view.term;
-    // Only a running server can have noticed that it has lost its replicas.
+    // The master is known to be alive if it is reachable, or if it reports that it has lost its replicas, which only a running server can
+    // notice.
     const isMasterAlive =
       !isUnreachable ||
       this.meter.isMasterHeard ||

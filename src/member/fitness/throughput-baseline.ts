@@ -1,11 +1,12 @@
 /**
- * Tells a faulty link from a congested one while a server has heavy traffic. Pure.
+ * Distinguishes a faulty link from a congested one while a server has heavy traffic. Pure.
  *
- * Both stall probes, but a congested link keeps its throughput, and a flapping or lossy one falls far below what it has carried without stalls.
+ * Both stall probes, but a congested link keeps its throughput, whereas a flapping or lossy one falls far below what it has carried without
+ * stalls.
  */
 import { LINK_WINDOW_MS } from '../times.js';
 
-/** The server's rate is a moving average, which one large value raises for a shorter time than this. */
+/** A throughput must be sustained for this time, because the server reports a moving average, which one large value raises only briefly. */
 const SUSTAINED_MS = 3000;
 const DEGRADED_SHARE = 0.5;
 
@@ -14,7 +15,7 @@ export class ThroughputBaseline {
   private periodStartMs: number | null = null;
   private lowestBytesPerSecond = Infinity;
 
-  /** @param bytesPerSecond the server's traffic during a probe; 0 if that was late */
+  /** @param bytesPerSecond the server's traffic during a probe; 0 if the probe was late */
   add(atMs: number, bytesPerSecond: number): void {
     this.periodStartMs ??= atMs;
     this.lowestBytesPerSecond = Math.min(this.lowestBytesPerSecond, bytesPerSecond);

@@ -6,7 +6,7 @@ export class ConditionTimer<Subject extends string> {
 
   constructor(private readonly deadlines: Deadlines) {}
 
-  /** Whether the condition has held at every call for this time. */
+  /** Whether `holds` has been true at every call for at least `forMs`. */
   hasHeld(subject: Subject, holds: boolean, forMs: number): boolean {
     if (!holds) {
       this.sinceMs.delete(subject);
@@ -17,7 +17,7 @@ export class ConditionTimer<Subject extends string> {
     return hasReached(this.deadlines, sinceMs + forMs);
   }
 
-  /** As {@link hasHeld}, but the time begins again after each true. */
+  /** As {@link hasHeld}, but the timer restarts each time that it returns true. */
   isDue(subject: Subject, holds: boolean, afterMs: number): boolean {
     return this.hasHeld(subject, holds, afterMs) && this.sinceMs.delete(subject);
   }

@@ -1,11 +1,11 @@
-/** The latest state of another member. */
+/** The latest known state of another member: its report, or why there is none. */
 import type { Keyring } from './keyring.js';
 import type { MemberName } from './member-list.js';
 import type { Report } from './report.js';
 import type { Routing } from './routing.js';
 
 export type Contact = ContactState & {
-  /** The round in which the request was sent (`Peers.beginRound`). */
+  /** The round of requests in which this state was fetched (`Peers.beginRound`). */
   readonly round: number;
 };
 
@@ -18,16 +18,19 @@ export type ContactState =
       readonly keyring?: Keyring;
       readonly grantsTurn?: boolean;
       readonly routing?: Routing;
-      /** The generation of its volume, and the highest that it has heard of this member's (admission/volume-generations.ts). */
+      /**
+       * The generation of the peer's volume, and the highest generation of the local volume that the peer has seen
+       * (admission/volume-generations.ts).
+       */
       readonly generation?: number;
       readonly rememberedGeneration?: number;
     }
   | {
       readonly kind: 'absent' | 'wrong-password' | 'other-group' | 'removed' | 'old-release';
       readonly reason: string;
-      /** The member with another name that answers there. */
+      /** The report of a member with a different name that responds at this address. */
       readonly found?: Report;
-      /** For `old-release`: the run whose report has shown that. */
+      /** For `old-release`: the run id of the process that reported the unsupported version. */
       readonly runId?: string;
     };
 

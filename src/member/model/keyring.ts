@@ -1,8 +1,8 @@
 /**
- * The secret of the members, and its change without a pause. Pure.
+ * The members' shared secret, and its rotation without downtime. Pure.
  *
- * A change has three steps, and each begins when the members have applied the one before: all accept the new secret too (`offered`),
- * all log in with it (`switched`), and none accepts the old one (`settled`). Members adopt the latest keyring that they hear of.
+ * A rotation has three steps, and each starts when the members have applied the previous one: all also accept the new secret (`offered`),
+ * all log in with it (`switched`), and none accepts the old one (`settled`). Members adopt the latest keyring that they see.
  */
 import * as v from 'valibot';
 import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
@@ -13,17 +13,17 @@ export const STEPS = ['settled', 'offered', 'switched'] as const;
 export type Step = (typeof STEPS)[number];
 
 export interface Keyring {
-  /** The digest of the group's first secret. Copies that have become a separate group have another one. */
+  /** The digest of the group's first secret. A group that was separated from copied directories has a different one. */
   readonly origin: string;
-  /** Grows with each step. */
+  /** Incremented at each step of a rotation. */
   readonly serial: number;
   readonly step: Step;
-  /** The parts log in with this secret, and also accept the other one. */
+  /** The members' components log in with `secret`, and also accept `other`. */
   readonly secret: string;
   readonly other: string | null;
   /** The members for which the secret is meant. */
   readonly names: readonly MemberName[];
-  // Version 6 drops the next two fields, so they are no part of the stamp.
+  // The next two fields are not part of the keyring's stamp, because protocol version 6 drops them.
   /** How often the group had retired a password when the secret was chosen. Absent until all members have version 7. */
   readonly retirements?: number;
   /** Whoever had a retired password may have read the hashes of the others, so a token made from a hash is refused (users.ts). */
@@ -41,7 +41,7 @@ export const keyringShape: Shape<Keyring> = v.object({
   needsPasswordProof: v.optional(v.boolean()),
 });
 
-/** Each report and request has a stamp. */
+/** Caches the stamps, because each report and request includes one. */
 const stamps = new WeakMap<Keyring, string>();
 
 /** The keyring of a secret that has never changed. */
@@ -56,14 +56,14 @@ export function isLater(a: Keyring, b: Keyring): boolean {
   return difference === 0 ? textOf(a) > textOf(b) : difference > 0;
 }
 
-/** Tells keyrings apart, and shows no secret. */
+/** A short digest that identifies a keyring without revealing its secrets. */
 export function stampOf(hash: Hashing, keyring: Keyring): string {
   const stamp = stamps.get(keyring) ?? hash.sha256Hex(`${textOf(keyring)} stamp`).slice(0, 16);
   stamps.set(keyring, stamp);
   return stamp;
 }
 
-/** A keyring for other members, with the offer of another secret if one is given. */
+/** The next keyring, for a new set of members. It starts a rotation if `offer` has a new secret. */
 export function renewed(keyring: Keyring, names: readonly MemberName[], offer: string | null): Keyring {
   const step = offer === null ? 'settled' : 'offered';
   return { ...keyring, serial: keyring.serial + 1, step, other: offer, names: names.toSorted() };

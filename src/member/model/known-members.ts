@@ -3,10 +3,13 @@ import { hostsOf } from './layout.js';
 import { describeList, type MemberList, type MemberName } from './member-list.js';
 import type { Report } from './report.js';
 
-/** The members to ask after this one. A wrong list lacks some with which it has worked. A copy under a new name never worked with those. */
+/**
+ * The members that a tool should query after this one. They include its last agreed list, because a wrong `--members` lacks some of those,
+ * except for a copied directory under a new name, which never worked with them.
+ */
 export function namesKnownTo(report: Report): MemberName[] {
   const { name, list, group, agreedNames = [], reachedRuns } = report;
-  // A new member also works with the one that it replaces.
+  // The peers that the member reaches are included, because a new member also works with the member that it replaces.
   const reached = isActive(report) ? reachedRuns.map((run) => run.name) : [];
   const ofShards = group?.layout?.shards.flatMap(hostsOf) ?? [];
   return [
@@ -24,7 +27,9 @@ export function isActive({ phase, group }: Report): boolean {
   return phase === 'running' && group !== null;
 }
 
-/** The list that most members have. Among equals it is the one on which they last agreed, or else the best fit to those that answer. */
+/**
+ * The list that most members have. In a tie it is the one on which they last agreed, or else the closest match to the reachable members.
+ */
 export function usualList(reports: readonly Report[]): MemberList | undefined {
   const answering = [
     ...new Set(reports.flatMap((report) => [report, ...report.reachedRuns]).map(({ name }) => name)),

@@ -5,7 +5,7 @@ import { MAX_SHARDS, memberName, type MemberName } from './member-list.js';
 import { machineMemoryShape, type MachineMemory } from './memory-budget.js';
 
 export interface Shard {
-  /** The first one is the preferred master. */
+  /** The members that run the shard. The first one is the preferred master. */
   readonly members: readonly MemberName[];
 }
 
@@ -13,14 +13,14 @@ export interface Shard {
 export interface Layout {
   readonly version: number;
   readonly shards: readonly Shard[];
-  /** The ids of the members, or with `--shards` of the servers, that take the slots at the formation, in the order of the slots. */
+  /** The ids of the members, or with `--shards` of the servers, that claim the slots when the cluster is formed, in slot order. */
   readonly firstOwners: readonly string[];
   /** The data directory with which each acceptor votes on the next version. Absent until no member of protocol version 6 runs. */
   readonly voters?: readonly { readonly name: MemberName; readonly id: string }[];
 }
 
 export interface ShardId {
-  /** From 1. It gives the shard its name, its ports and its directory. */
+  /** The shard's number, starting at 1. It determines the shard's name, ports and directory. */
   readonly number: number;
   /** The layout version that added the shard. A later shard may have the number of a removed one. */
   readonly since: number;
@@ -33,7 +33,7 @@ export interface NamedShard extends Shard, ShardId {
   readonly leaving?: MemberName;
   /** The shard is removed as soon as it has no slots. */
   readonly isDraining?: boolean;
-  /** The limit of each of its servers is its machine's budget divided by this (decisions/capacity.ts). */
+  /** The memory limit of each of the shard's servers is its machine's budget divided by this (decisions/capacity.ts). */
   readonly memoryDivisor: number;
 }
 
@@ -43,21 +43,24 @@ export interface ShardedLayout extends Layout {
   readonly shards: readonly NamedShard[];
   /** The members over which the shards are placed. */
   readonly machines: readonly MemberName[];
-  /** From `change-layout` to `finish-layout`. Meanwhile no memory limit shrinks, and no master moves for an even spread. */
+  /** True from `change-layout` until `finish-layout`. Meanwhile no memory limit shrinks, and no master moves for an even spread. */
   readonly isChanging: boolean;
-  /** That of each machine, at its last report. Absent in 0.5.0, as the following fields are. */
+  /** The memory of each machine, according to its last report. */
   readonly memory?: readonly (MachineMemory & { readonly name: MemberName })[];
   /** The members that an operator has taken out of {@link machines}. No automatic step puts a shard there while three others remain. */
   readonly drained?: readonly MemberName[];
-  /** A default budget sets memory aside for the servers of this layout, and not for those of a member's flags. That may lower it, so only `finish-layout` sets this. */
+  /**
+   * Whether a default memory budget reserves memory for the servers of this layout, instead of those that a member's flags imply. Only
+   * `finish-layout` sets this, because it may lower the budget.
+   */
   readonly budgetsFollowLayout?: boolean;
 }
 
 /** The subject of the admin command `change-layout`, as JSON. */
 export interface LayoutRequest {
-  /** Default: the shards that are not draining. */
+  /** The desired number of shards. Default: the number that are not draining. */
   readonly shardCount?: number;
-  /** Default: the present {@link ShardedLayout.machines}. */
+  /** The desired machines. Default: the current {@link ShardedLayout.machines}. */
   readonly machines?: readonly MemberName[];
 }
 
@@ -73,7 +76,7 @@ export interface LayoutVote {
   readonly accepted?: { readonly ballot: Ballot; readonly layout: Layout };
 }
 
-/** Null unless the group runs with `--shards`. */
+/** The group's layout if it runs with `--shards`; otherwise null. */
 export function shardedLayoutOf(group: { readonly layout: Layout | null } | null): ShardedLayout | null {
   const layout = group?.layout ?? null;
   return layout !== null && isShardedLayout(layout) ? layout : null;
@@ -110,7 +113,7 @@ export function hostsIn(layout: Layout | null): MemberName[] {
   return [...new Set(layout?.shards.flatMap(hostsOf))];
 }
 
-/** Whether no replica of the shard has yet to move. */
+/** Whether all servers of the shard are on their target machines. */
 export function isPlaced({ members, target, leaving }: NamedShard): boolean {
   return leaving === undefined && members.join() === target.join();
 }
@@ -119,13 +122,13 @@ export function shardCountOf({ shards }: ShardedLayout): number {
   return shards.filter(({ isDraining }) => isDraining !== true).length;
 }
 
-/** The layout itself if nothing changes. */
+/** The next version of the layout with this change; the same object if nothing changes. */
 export function nextVersion<Kind extends Layout>(layout: Kind, change: Partial<Kind>): Kind {
   const next = { ...layout, ...change };
   return JSON.stringify(next) === JSON.stringify(layout) ? layout : { ...next, version: layout.version + 1 };
 }
 
-/** The most servers on one machine. All shards get the same limit, because they get the same number of slots. */
+/** The highest number of servers on any one machine. All shards get the same memory limit, because they get the same number of slots. */
 export function memoryDivisorOf(placement: readonly (readonly MemberName[])[]): number {
   const counts = new Map<MemberName, number>();
   for (const name of placement.flat()) counts.set(name, (counts.get(name) ?? 0) + 1);

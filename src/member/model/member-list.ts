@@ -3,18 +3,18 @@ import * as v from 'valibot';
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import { ServeError } from './errors.js';
 
-/** `host:port`, with the port for clients. */
+/** A member's name is `host:port`, with its client port. */
 export type MemberName = string & { readonly brand: 'MemberName' };
 
 export const CLIENT_PORT = 6379;
 export const SHARD_SIZE = 3;
 const MIN_CLUSTER_SIZE = 3 * SHARD_SIZE;
 export const MAX_SHARDS = 256;
-/** The gaps let ten members on one host have neighbouring ports. */
+/** The gaps between a shard's ports let ten members on one host use consecutive client ports. */
 export const SHARD_BUS_OFFSET = 10;
 const SHARD_PORT_STEP = 2 * SHARD_BUS_OFFSET;
 
-/** The distances are large, so that members on one machine can have neighbouring ports. */
+/** The offset of each port from the client port. The offsets are large, so that members on one machine can use consecutive client ports. */
 const PORT_OFFSETS = {
   clients: 0,
   proxy: 1000,
@@ -26,7 +26,10 @@ const PORT_OFFSETS = {
 
 export const HIGHEST_MEMBER_PORT = 65_535 - PORT_OFFSETS.sentinel;
 
-/** In a cluster the server has the port for clients, and its bus has the port `server`. Only there the proxy has the port `proxy`. */
+/**
+ * With `--cluster` the server listens on the `clients` port, and its cluster bus on the `server` port. Only in that mode does the proxy use
+ * the `proxy` port.
+ */
 export type PortKind = keyof typeof PORT_OFFSETS;
 
 export interface MemberList {
@@ -48,7 +51,7 @@ export function isSharded({ shardCount }: MemberList): boolean {
   return shardCount !== undefined;
 }
 
-/** With `--cluster` the node has the port for clients. */
+/** The port on which the member's proxy listens. With `--cluster` the node itself has the client port. */
 export function proxyPortOf(list: MemberList): 'clients' | 'proxy' {
   return list.isCluster && !isSharded(list) ? 'proxy' : 'clients';
 }
@@ -56,7 +59,7 @@ export function proxyPortOf(list: MemberList): 'clients' | 'proxy' {
 /** Says which of a member's servers is meant. Within one shard, a member's name identifies its server. */
 export interface ServerScope {
   readonly list: Pick<MemberList, 'isCluster'>;
-  /** Only with `--shards`. */
+  /** The server's shard; only with `--shards`. */
   readonly shard?: { readonly number: number };
 }
 
@@ -105,7 +108,10 @@ export function shardPorts(member: MemberName, shard: number): [server: number, 
   return [port, port + SHARD_BUS_OFFSET];
 }
 
-/** The number of the shard whose server has this address. Members on one host have separate ranges of ports, so the nearest one counts. */
+/**
+ * The number of the shard whose server has this address. Members on one host have separate port ranges, so the nearest range below the port
+ * applies.
+ */
 export function shardNumberAt(
   members: readonly MemberName[],
   { host, port }: HostAndPort,
@@ -123,7 +129,7 @@ export function nameAt({ host, port }: HostAndPort, kind: PortKind): MemberName 
   return formatAddress({ host, port: port - PORT_OFFSETS[kind] }) as MemberName;
 }
 
-/** The name as a list may have it: without the usual port. */
+/** A member's name without the default port, as an operator may write it. */
 export function shortName(name: MemberName): string {
   const suffix = `:${CLIENT_PORT}`;
   return name.endsWith(suffix) ? name.slice(0, -suffix.length) : name;
@@ -152,7 +158,10 @@ export function parseMemberName(text: string, defaultPort = CLIENT_PORT): Member
   );
 }
 
-/** Names with commas, blanks or line ends between them. @throws ServeError */
+/**
+ * Parses member names that are separated by commas or whitespace.
+ * @throws ServeError
+ */
 export function parseMemberNames(text: string, defaultPort = CLIENT_PORT): MemberName[] {
   return text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [parseMemberName(word, defaultPort)]));
 }
@@ -202,7 +211,7 @@ export function problemOfList(list: MemberList): string | null {
   return null;
 }
 
-/** A member works without the port `proxy`. */
+/** The ports that a member must be able to open. The `proxy` port is optional. */
 export function requiredPorts(name: MemberName, shardCount: number | undefined): number[] {
   const portsOf = (kinds: readonly PortKind[]): number[] => kinds.map((kind) => addressOf(name, kind).port);
   return portsOf(['clients', 'http', 'peers']).concat(
@@ -216,7 +225,7 @@ export function dataMembers({ names, witnesses }: MemberList): MemberName[] {
   return names.filter((name) => !witnesses.includes(name));
 }
 
-/** The witness that votes with the servers. Only two copies need one. */
+/** The witness that votes with the servers. Only a group with two data members needs one. */
 export function votingWitness(list: MemberList): MemberName | null {
   return dataMembers(list).length === 2 ? (list.witnesses.toSorted().at(0) ?? null) : null;
 }
@@ -226,7 +235,7 @@ export function votingMembers(list: MemberList): MemberName[] {
   return list.names.filter((name) => !list.witnesses.includes(name) || name === votingWitness(list)).sort();
 }
 
-/** The same text for lists that differ only in their order, or in their number of shards. */
+/** Describes a member list as flags. Lists that differ only in their order, or in their number of shards, get the same text. */
 export function describeList(list: MemberList): string {
   const witnesses = list.witnesses.toSorted().map((name) => ` --witness ${name}`);
   const mode = isSharded(list) ? ' --shards N' : list.isCluster ? ' --cluster' : '';

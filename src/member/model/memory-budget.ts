@@ -5,9 +5,9 @@ import { count, type Shaped } from '../../base/platform/json-shapes.js';
 const MIB = 1024 * 1024;
 /** The memory of an idle member with one server. */
 const IDLE_BYTES = 220 * MIB;
-/** The same for each further server of a member. */
+/** The memory that each additional idle server of a member needs. */
 const IDLE_SERVER_BYTES = 70 * MIB;
-/** The rest is for the allocator, for the writes during a snapshot, and for the buffers below. */
+/** The share of memory for data. The remainder is for the allocator, for writes during a snapshot, and for the buffers below. */
 const DATA_SHARE = 0.55;
 const MIN_DATA_BYTES = 32 * MIB;
 /** As in Redis, a client may exceed a quarter of its limit for a minute. */
@@ -32,11 +32,14 @@ export interface MemoryBudget {
 }
 
 export const machineMemoryShape = v.object({
-  /** The member's part of its machine or container, without that of a backup. */
+  /** The member's share of its machine's or container's memory, excluding the memory of a backup. */
   totalBytes: v.optional(count),
-  /** Its `maxmemory`, which its servers share; 0 for none. */
+  /** The machine's `maxmemory`, which the member's servers share; 0 for no limit. */
   budgetBytes: count,
-  /** `default`: derived from the total. `member`: a flag or a file of this member. `group`: CONFIG SET. A later release may have more. */
+  /**
+   * Where the budget comes from. `default`: derived from the total. `member`: a flag or a file of this member. `group`: CONFIG SET. A later
+   * release may add values.
+   */
   source: v.string(),
 });
 export type MachineMemory = Shaped<typeof machineMemoryShape>;
@@ -45,7 +48,9 @@ export function idleBytesOf(serverCount: number): number {
   return IDLE_BYTES + IDLE_SERVER_BYTES * (serverCount - 1);
 }
 
-/** @param serverCount the most servers that the layout has on one machine; undefined if the default follows the member's flags */
+/**
+ * @param serverCount the highest number of servers that the layout has on one machine; undefined if the default follows the member's flags
+ */
 export function machineBudgetBytes(
   { totalBytes, budgetBytes, source }: MachineMemory,
   serverCount?: number,
@@ -59,7 +64,7 @@ export function serverLimitBytes(memory: MachineMemory, divisor: number, follows
   return Math.ceil(machineBudgetBytes(memory, followsLayout ? divisor : undefined) / divisor) || Infinity;
 }
 
-/** @param memberBytes the member's part of its machine or container, without that of a backup */
+/** @param memberBytes the member's share of its machine's or container's memory, excluding the memory of a backup */
 export function memoryBudget(memberBytes: number, serverCount: number): MemoryBudget {
   const freeBytes = memberBytes - idleBytesOf(serverCount);
   const bytesOf = (name: keyof typeof BUFFERS): number => {
@@ -77,14 +82,15 @@ export function memoryBudget(memberBytes: number, serverCount: number): MemoryBu
 }
 
 /**
- * The lines for a server's configuration.
- * @param hasOutputLimits `--config` has that directive. The members compare all its classes, so none may depend on the machine.
+ * The buffer limits as lines of a server's configuration.
+ * @param hasOutputLimits `--config` sets `client-output-buffer-limit`. The members compare all its classes, so none may then depend on the
+ * machine.
  */
 export function bufferLines(
   { replicas, sessions, messages }: MemoryBudget['bufferBytes'],
   hasOutputLimits: boolean,
 ): string[] {
-  // Subscribers keep their limit, because a lower one would close those that get one large message.
+  // Subscribers keep their default output limit, because a lower one would disconnect those that get one large message.
   const outputLine = `client-output-buffer-limit replica ${replicas} ${replicas * SOFT_SHARE} ${SOFT_SECONDS}`;
   return [
     ...(hasOutputLimits ? [] : [outputLine]),

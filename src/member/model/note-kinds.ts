@@ -1,12 +1,15 @@
-/** A note tells of something that a member waits for or objects to. The log and `vedette status` treat it by its kind and fields. Pure. */
+/**
+ * A *condition* is something that a member waits for, or a problem that it reports. The log and `vedette status` handle it according to its
+ * kind and fields. Pure.
+ */
 import * as v from 'valibot';
 import type { Shape } from '../../base/platform/json-shapes.js';
 import { memberName, type MemberName } from './member-list.js';
 
 const NOTE_KINDS = [
-  // Another member does not answer.
+  // Another member is unreachable.
   'missing',
-  // The servers wait. With `lost-copies` they wait for voters that are gone.
+  // The servers are waiting and accept no writes. With `lost-copies` they wait for voters that are gone.
   'outage',
   'lost-copies',
   'only-copy',
@@ -14,48 +17,51 @@ const NOTE_KINDS = [
   'waiting',
   'lists-differ',
   'passwords-differ',
-  // A state that may last.
+  // An informational state that may last indefinitely.
   'information',
-  // The member is starved, has a slow disk, or is distant.
+  // The member is starved of CPU, has a slow disk, or is distant.
   'weakness',
   // A link or a clock is broken, and the group works around it.
   'fault',
   // A problem that a member fixes by itself, if the others work.
   'repairable',
-  // The group may stand in for one with other data.
+  // The group may have wrongly replaced one with other data.
   'dataset',
   'problem',
 ] as const;
 
 export type NoteKind = (typeof NOTE_KINDS)[number];
 
-/** The copies that a group or a shard lacks. */
+/** The voters and data that a group or a shard is missing. */
 export interface Loss {
   readonly empty: readonly MemberName[];
-  /** They run without the vote that they had. */
+  /** Members that are running, but have lost the vote that they had. */
   readonly newcomers: readonly MemberName[];
-  /** They have come back with older files than they had. */
+  /** Members that have returned with older files than they had. */
   readonly outdated?: readonly MemberName[];
   readonly silent: readonly MemberName[];
-  /** The copy to go on with. */
+  /** The member whose data the group would continue with. */
   readonly best: MemberName | null;
-  /** The shard has enough copies, but too few masters of the cluster can vote. */
+  /** The shard has enough servers with data, but too few masters of the cluster can vote. */
   readonly lacksMasters?: boolean;
 }
 
 export interface Note {
   readonly kind: NoteKind;
-  /** The fact, in whole sentences. */
+  /** What has happened, in complete sentences. */
   readonly text: string;
-  /** Its result, or the next step. Before a command it ends with a colon. With a `loss`, its first sentence is the reason for waiting. */
+  /**
+   * The consequence, or the next step. It ends with a colon if `command` follows. With a `loss`, its first sentence is the reason for
+   * waiting.
+   */
   readonly detail?: string;
   readonly command?: string;
   /** The other member that is missing or awaited, and why it gives no report. */
   readonly absent?: { readonly name: MemberName; readonly reason: string; readonly refuses?: Refusal };
   readonly loss?: Loss;
-  /** With `--shards`: the name of the shard that it is about. */
+  /** With `--shards`: the name of the shard that the condition concerns. */
   readonly shard?: string;
-  /** The member does not start its server for this reason. */
+  /** Whether this condition keeps the member from starting its server. */
   readonly holdsServerBack?: boolean;
 }
 
@@ -95,7 +101,7 @@ export function wordsOf({ text, detail, command }: Note): string {
   return [text, detail, command].filter((part) => part !== undefined).join(' ');
 }
 
-/** The sentence that says why the servers wait; empty for a note about something else. */
+/** The sentence that says why the servers wait; empty for a condition about something else. */
 export function reasonIn({ kind, text, detail = '' }: Note): string {
   if (kind === 'outage') return text;
   return kind === 'lost-copies' ? (/^.*?\.(?= |$)/.exec(detail)?.[0] ?? '') : '';
@@ -105,7 +111,7 @@ export function waiting(text: string, detail?: string): Note {
   return { kind: 'waiting', text, detail };
 }
 
-/** A contact without a report (peers/peers.ts). */
+/** A failed attempt to get a member's report (peers/peers.ts). */
 interface Failure {
   readonly kind: Refusal | 'absent' | 'removed' | 'old-release';
   readonly reason: string;
@@ -117,7 +123,7 @@ export function missing(name: MemberName, { kind, reason }: Failure): Note {
   return { kind: 'missing', text: `${name} is missing: ${reason}.`, absent: { name, reason, refuses } };
 }
 
-/** A refusal does not end by waiting. */
+/** The condition of waiting for a member. A refusal is reported as a problem, because waiting does not resolve it. */
 export function waitingFor(name: MemberName, failure: Failure): Note {
   if (failure.kind === 'old-release') return missing(name, failure);
   const { absent } = missing(name, failure);

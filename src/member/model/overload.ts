@@ -1,4 +1,4 @@
-/** A server of `vedette serve` that works, but whose clients wait for it. Pure. */
+/** Describes an overloaded server of `vedette serve`: it is working, but its clients have to wait. Pure. */
 
 export const OVERLOAD_CAUSES = ['queue', 'command', 'replay'] as const;
 
@@ -8,7 +8,7 @@ export interface OverloadReport {
   /** The command that takes most of the time, and its client. Both are empty for a replay. */
   readonly command: string;
   readonly client: string;
-  /** On the wall clock. */
+  /** When the overload started, on the wall clock. */
   readonly sinceMs: number;
 }
 

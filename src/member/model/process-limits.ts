@@ -1,23 +1,25 @@
-/** Divides the descriptors and the memory of a member's own process, so that no kind of visitor can take all. Pure. */
+/**
+ * Divides the file descriptors and the memory of a member process among its ports, so that no kind of connection can exhaust them. Pure.
+ */
 
 export interface ProcessLimits {
   /** Each client of the proxy takes two descriptors. */
   readonly proxyClients: number;
-  /** The commands and replies that the proxy keeps. */
+  /** The memory limit for the commands and replies that the proxy buffers. */
   readonly proxyBytes: number;
-  /** For the port of the peers, where each proxy of an application may have one. */
+  /** The connection limit of the peer port, where each sidecar may have one connection. */
   readonly peerConnections: number;
-  /** For HTTP. */
+  /** The connection limit of the HTTP port. */
   readonly portConnections: number;
   readonly sentinelClients: number;
-  /** A TLS handshake of a client gets no descriptor from this number on. */
+  /** A client's TLS handshake is refused if its file descriptor is this number or higher. */
   readonly firstReservedDescriptor: number;
 }
 
 const MIB = 1024 * 1024;
-/** For Node itself, files, the pipes of the parts, and the links to parts and other members. */
+/** The descriptors reserved for Node itself, files, the pipes of child processes, and the links to servers and other members. */
 const OWN_DESCRIPTORS = 96;
-/** Of these, the links to further shards. A group has Sentinel clients in their place. */
+/** The share of the internal descriptors for links to further shards. An unsharded group uses them for Sentinel clients instead. */
 const CLUSTER_DESCRIPTORS = 32;
 const PORT_SHARE = 1 / 16;
 const SENTINEL_SHARE = 1 / 8;
@@ -26,7 +28,7 @@ const MOST_PORT_CONNECTIONS = 1000;
 const PROXY_SHARE = 0.1;
 const LEAST_PROXY_BYTES = 32 * MIB;
 const MOST_PROXY_BYTES = 512 * MIB;
-/** The default of `maxclients`. More clients need this much memory each. */
+/** The default of `maxclients`. The proxy accepts more clients only if it has `CLIENT_BYTES` of memory for each. */
 const USUAL_CLIENTS = 10_000;
 const CLIENT_BYTES = 8 * 1024;
 

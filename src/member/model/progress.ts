@@ -1,8 +1,11 @@
-/** How far a server has come with a load or a copy. Pure. */
+/** Describes the progress of a server's load or full resynchronization. Pure. */
 import { formatBytes, formatDuration } from '../../base/text/format.js';
 import { numberIn, type Fields } from '../../client/reply-text.js';
 
-/** As `loaded 40% of 1.2 GB, about 12 s left`. Null if the server does neither, or does not tell. */
+/**
+ * A text such as `loaded 40% of 1.2 GB, about 12 s left`. Null if the server is neither loading nor resynchronizing, or does not report
+ * progress.
+ */
 export function progressIn(info: Fields | undefined): string | null {
   const totalBytes = numberIn(info, 'loading_total_bytes') ?? 0;
   if (totalBytes > 0) {

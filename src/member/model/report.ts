@@ -34,9 +34,9 @@ const addressFields = { host: v.string(), port: v.pipe(count, v.maxValue(65_535)
 /** The facts that all members of a group share. */
 export const groupShape = v.object({
   id: hex,
-  /** The first master. */
+  /** The member that founded the group, and ran its first master. */
   founder: memberName,
-  /** The numbers that follow from the list of members. They change only when that is safe (decisions/group-size.ts). */
+  /** The quorum sizes that follow from the member list. They change only when that is safe (decisions/group-size.ts). */
   size: v.object({
     /** `min-replicas-to-acknowledge` */
     acknowledgements: count,
@@ -44,7 +44,7 @@ export const groupShape = v.object({
     quorum: count,
   }),
   layout: v.nullable(layoutShape),
-  /** It was founded empty despite these (decisions/empty-start.ts). */
+  /** The evidence of existing data despite which the group was founded empty (decisions/empty-start.ts). */
   signs: v.optional(v.array(signShape)),
 });
 export type Group = Shaped<typeof groupShape>;
@@ -58,44 +58,46 @@ const waitShape = v.object({
 export type ServerWait = Shaped<typeof waitShape>;
 export type AwaitedMember = ServerWait['voters'][number];
 
-/** What a server says of itself when it answers and has loaded its data. Its claims to a role may be stale (decisions/shard-view.ts). */
+/**
+ * What a server reports about itself once it responds and has loaded its data. Its claim to a role may be stale (decisions/shard-view.ts).
+ */
 export const serverViewShape = v.object({
-  /** Null for a master. */
+  /** The member from whose server this one replicates; null for a master. */
   master: v.nullable(memberName),
-  /** A master that may take writes as soon as it has enough replicas. */
+  /** The server is a master that may accept writes as soon as it has enough replicas. */
   isLeading: v.boolean(),
-  /** It is the master with enough replicas, or a replica that has all data and whose acknowledgements count. */
+  /** The server is the master with enough replicas, or a replica that has all data and whose acknowledgements count toward the quorum. */
   isInSync: v.boolean(),
-  /** Its own reason why it neither takes writes nor follows a master. A later release may have more reasons. */
+  /** Why the server neither accepts writes nor follows a master. A later release may add reasons. */
   wait: v.fallback(v.optional(waitShape), undefined),
-  /** It may lack writes that it has acknowledged, as after a power failure. */
+  /** The server may lack writes that it has acknowledged, as after a power failure. */
   isRecovering: flag,
   acknowledgements: count,
-  /** The members that its latest record names, whether or not that is committed. */
+  /** The members in the server's latest membership record, whether or not that record is committed. */
   recorded: v.optional(names),
-  /** From a leader whose committed record has a list: that list, and the members with a vote. */
+  /** From a leader whose committed membership record has a member list: that list, and the members with a vote. */
   committed: v.optional(v.object({ list: names, voters: names })),
   /** The term and the offset order the histories of a durable group. */
   term: count,
   termOwner: v.optional(hex),
   offset: count,
-  /** The id of its present replication history. Absent in version 6. */
+  /** The id of the server's current replication history. Absent in protocol version 6. */
   replid: v.optional(v.string()),
-  /** Only in a cluster. */
+  /** The server's state as a cluster node; null outside a cluster. */
   node: v.nullable(
     v.object({
       id: hex,
-      /** The number that it owns. */
+      /** The number of slots that the node owns. */
       slots: count,
       /** The slots that its data have. Absent for a replica that is in sync. */
       ranges: v.optional(slotRangesShape),
-      /** For such a replica: those that the cluster bus gives its master. */
+      /** For a replica that is not in sync: the slots that the cluster bus assigns to its master. */
       assignedRanges: v.optional(slotRangesShape),
     }),
   ),
-  /** Its master refuses connections, or has been silent for the timeout. */
+  /** Set if the server's master refuses connections, or has been silent for the timeout. */
   lostMaster: v.optional(v.picklist(['refused', 'silent'])),
-  /** It has a vote, and all writes that it has acknowledged. */
+  /** The server is an intact voter: it has a vote, and all writes that it has acknowledged. */
   isWholeVoter: flag,
   // The rest is only shown to Sentinel clients.
   runId: v.optional(hex),
@@ -109,7 +111,7 @@ export const serverViewShape = v.object({
 });
 export type ServerView = Shaped<typeof serverViewShape>;
 
-/** The master that a member names to its proxy and to Sentinel clients (decisions/announcement.ts). */
+/** The master that a member announces to its proxy and to Sentinel clients (decisions/announcement.ts). */
 const announcementShape = v.object({
   master: memberName,
   epoch: count,
@@ -126,19 +128,19 @@ export type KnownReplica = Shaped<typeof knownReplicaShape>;
 const sentinelViewShape = v.object({
   ...announcementShape.entries,
   id: hex,
-  /** The members whose server, and those whose port, it shows as up. */
+  /** The members whose servers, and those whose Sentinel ports, this port shows as up. */
   servers: names,
   sentinels: names,
   externalReplicas: v.array(knownReplicaShape),
 });
 export type SentinelView = Shaped<typeof sentinelViewShape>;
 
-/** The reason why a member or a server does not do its share, with the next step. */
+/** A *blocker*: why a member or a server cannot do its job, with the operator's next step. Reports carry it in the field `trouble`. */
 const troubleShape = v.object({
   title: v.string(),
   text: v.string(),
   command: v.nullable(v.string()),
-  /** The member fixes it by itself, if the others work. */
+  /** The member fixes the problem by itself, provided that the other members work. */
   isRepairable: flag,
 });
 export type Trouble = Shaped<typeof troubleShape>;
@@ -146,23 +148,23 @@ export type Trouble = Shaped<typeof troubleShape>;
 const appliedLedgerFields = {
   /** The digest of the ledger, when that is on disk and in force at the server. */
   appliedLedger: v.nullable(hex),
-  /** The server may lack an acknowledged change. */
+  /** The server may lack an acknowledged change of users or settings, so its access gate is closed. */
   isInDoubt: v.boolean(),
 };
 
-/** The part of a member's report about the backup. */
+/** The backup state in a member's report. `place` is the backup location. */
 export interface BackupReport {
   readonly place: string;
-  /** Since when this member's follower runs; null if it has none. */
+  /** Since when this member's backup follower has been running; null if it has none. */
   readonly runsSinceMs: number | null;
-  /** Its follower waits, because another one writes to the place. */
+  /** This member's backup follower is on standby, because another one writes to the backup location. */
   readonly isStandby: boolean;
-  /** The newest restorable moment that this member has heard of. */
+  /** The latest restorable point in time that this member knows of. */
   readonly newestMs: number | null;
   readonly problem: string | null;
 }
 
-/** A member's share in the users, settings and secret of its group (access/). */
+/** A member's state regarding the users, settings and secret of its group (access/). */
 const accessShape = v.object({
   /** The digest of the ledger, which changes when the others have to fetch it. */
   ledger: hex,
@@ -170,11 +172,13 @@ const accessShape = v.object({
   isInformed: v.boolean(),
   /** The fingerprint of each user and directive of the group in `--config`; null if no server has read that file. */
   files: v.nullable(v.array(v.strictTuple([v.string(), hex]))),
-  /** The stamp of the keyring, and the same one when the parts have its passwords. */
+  /**
+   * `keyring` is the stamp of the member's keyring. `appliedKeyring` equals it once the member's components have that keyring's passwords.
+   */
   keyring: hex,
   appliedKeyring: v.nullable(hex),
   isChangingSecret: v.boolean(),
-  /** The member's settings have a password that the group has given up. */
+  /** The member's settings still have a password that the group has retired. */
   hasOldPassword: v.boolean(),
   /** The passwords of the members have differed for longer than a rotation takes. */
   arePasswordsDisputed: flag,
@@ -190,7 +194,7 @@ export type Weakness = (typeof WEAKNESSES)[number];
 const linkShape = v.object({
   name: memberName,
   state: v.picklist(['up', 'late', 'down']),
-  /** The recent stalls, up to the number that is conclusive, and the time that they add to the average probe. */
+  /** The number of recently stalled probes, capped at `CONCLUSIVE_STALLS`, and the delay that they add to the average probe. */
   stalls: count,
   delayMs: v.number(),
 });
@@ -198,12 +202,18 @@ export type LinkReport = Shaped<typeof linkShape>;
 
 /** The facts by which members compare their servers as masters (decisions/fitness.ts). */
 const fitnessShape = v.object({
-  /** The usual wait for the CPU, an fsync, most replicas and lost packets, and the error of the clock; 0 if it is too short to matter. */
+  /**
+   * The typical delays from CPU scheduling, fsync, the round trip to a majority and packet loss, and the clock's error. Each is 0 if it is
+   * too small to matter.
+   */
   delaysMs: v.object({ cpu: count, disk: count, distance: count, link: count, clock: count }),
-  /** `replica-priority`; 0 if the server cannot take over, or only as a last resort. */
+  /** `replica-priority`; 0 if the server cannot be promoted, or only as a last resort. */
   priority: count,
   isInPreferredZone: v.boolean(),
-  /** It has switched over for this reason, and gets the role back only by an election or a command. A later release may have more reasons. */
+  /**
+   * The weakness because of which this server has switched over. It regains the master role only by an election or a command. A later
+   * release may add reasons.
+   */
   yieldedFor: v.fallback(v.optional(v.picklist(WEAKNESSES)), undefined),
   /** The links that have had a problem. */
   links: v.array(linkShape),
@@ -235,7 +245,7 @@ const overloadShape: Shape<OverloadReport> = v.object({
   sinceMs: count,
 });
 
-/** A member has these as a whole, and so has each of its servers. */
+/** The health fields that both a member and each of its servers have. */
 const conditionFields = {
   isReady: v.boolean(),
   trouble: v.optional(troubleShape),
@@ -245,14 +255,14 @@ const conditionFields = {
   typedNotes: v.optional(v.array(noteShape)),
 };
 
-/** The record of one server. A witness has one without a view, because it votes and measures links like a server. */
+/** The report of one server. A witness has one without a view, because it votes and measures links like a server. */
 export const serverReportShape = v.object({
-  /** The member that runs it. */
+  /** The member that runs the server. */
   name: memberName,
-  /** Only with `--shards`. */
+  /** The server's shard; only with `--shards`. */
   shard: v.optional(v.object(shardIdFields)),
   view: v.nullable(serverViewShape),
-  /** Before the formation any data, and afterwards those of its shard. */
+  /** Before the group is formed: whether the server has any data. Afterwards: whether it has its shard's data. */
   hasData: v.boolean(),
   ...conditionFields,
   ...appliedLedgerFields,
@@ -263,11 +273,11 @@ export const serverReportShape = v.object({
   dataset: v.optional(v.object({ keyCount: count, lastWriteMs: v.optional(count) })),
   /** For how long it lets its master's machine be silent. Absent with `--down-after`; such a machine is not watched. */
   silenceLimitMs: v.optional(count),
-  /** The last command that has stalled the server, for some minutes. */
+  /** The last command that has stalled the server. It is reported for some minutes. */
   stall: v.optional(stallShape),
-  /** A later release may have more causes. */
+  /** Set while clients have to wait for the server. A later release may add causes. */
   overload: v.fallback(v.optional(overloadShape), undefined),
-  /** Set while the server runs a slow command within the busy timeout. Each change shows that it still does. */
+  /** Set while the server runs a slow command within the busy timeout. Each increment proves that the command is still running. */
   busyHeartbeat: v.optional(count),
   /** The calls that have stalled this server, and that all servers refuse. */
   quarantine: v.optional(v.array(quarantinedCallShape)),
@@ -279,9 +289,9 @@ export const reportShape = v.object({
   /** See failover/protocol-version.ts. */
   protocol: count,
   name: memberName,
-  /** Stays as long as the member's directory. */
+  /** The member's id, which lasts as long as its data directory. */
   id: hex,
-  /** New at each start. */
+  /** The id of the member's process, which is new at each start. */
   runId: hex,
   /** The last addresses of the other members' hosts. */
   addresses: v.array(v.tuple([v.string(), v.array(v.string())])),
@@ -298,27 +308,35 @@ export const reportShape = v.object({
   shardLabel: v.string(),
   memory: machineMemoryShape,
   group: v.nullable(groupShape),
-  /** Absent before the formation, and in version 6. */
+  /** The dataset's identity. Absent before the group is formed, and in protocol version 6. */
   identity: v.optional(groupIdentityShape),
-  /** What this member finds, until its group serves. */
+  /** The evidence of existing data that this member finds. Reported until its group serves clients. */
   signs: v.optional(v.array(signShape)),
-  /** An operator has consented to a founding without the files among the signs. */
+  /** An operator has agreed to found the group without the data files in `signs`. */
   ignoresFiles: flag,
-  /** The member has `--ephemeral`. No sign holds its group back, and sidecars follow it whichever they have served. */
+  /**
+   * The member has `--ephemeral`: evidence of existing data does not hold its group back, and sidecars serve it whichever dataset they
+   * served before.
+   */
   isEphemeral: flag,
-  /** The datasets that the sidecars which refuse this group have served. */
+  /** The datasets expected by the sidecars that refuse this group. */
   awaitedDatasets: v.optional(v.array(hex)),
-  /** Before the formation: the digest of all members' runs, if this member has heard them all and agrees. */
+  /**
+   * Before the group is formed: the digest of all members' run ids, once this member has reached them all and agrees to found the group.
+   */
   roster: v.nullable(hex),
-  /** The member can vote in this job alone. Absent if its directory still has a vote from the other one. */
+  /**
+   * The only role in which this member can vote: data member (`copy`) or witness. Absent if its directory still has a vote from the other
+   * role.
+   */
   onlyJob: v.optional(v.picklist(['copy', 'witness'])),
-  /** The member has no group, and its data are a replica's copy of a server that may have later writes. */
+  /** The member has no group, and its data come from a replica of an outside server that may have later writes. */
   hasSource: v.boolean(),
   /** The SHA-256 of each password in this member's own settings. */
   passwordHashes: v.array(hex),
-  /** The verifier of each of these (users.ts). Absent in version 6. */
+  /** The verifier of each password in `passwordHashes` (users.ts). Absent in protocol version 6. */
   passwordVerifiers: v.optional(v.array(hex)),
-  /** `retired`: the member has a group, but takes no part in it. It has left, or is not admitted (decisions/admission.ts). */
+  /** `retired`: the member has a group, but does not participate in it, because it has left or is not admitted (decisions/admission.ts). */
   phase: v.picklist(['running', 'retired', 'stopping']),
   ...conditionFields,
   typedNotes: v.array(noteShape),
@@ -331,9 +349,9 @@ export const reportShape = v.object({
   access: v.optional(accessShape),
   /** The directives that have a value for the whole group. */
   changedSettings: v.array(v.string()),
-  /** Only with `--backup`. */
+  /** The state of the backup; only with `--backup`. */
   backup: v.optional(backupShape),
-  /** Changes with the slow log of its servers, so that the others fetch the news immediately. */
+  /** Changes with the slow log of the member's servers, so that its peers fetch the new entries immediately. */
   slowLogSerial: v.optional(count),
   layoutVote: v.optional(layoutVoteShape),
 });
@@ -358,7 +376,7 @@ export function hasData({ servers }: Report): boolean {
   return servers.some((server) => server.hasData);
 }
 
-/** A voter has its group's data also before the change that adds it is complete. */
+/** Whether a server has its group's data. A voter has them even before the membership change that adds it is complete. */
 export function hasGroupData({ isInSync, isWholeVoter, recorded = [] }: ServerView): boolean {
   return isInSync || (isWholeVoter === true && recorded.length > 1);
 }

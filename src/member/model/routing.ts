@@ -1,4 +1,7 @@
-/** The part of the group view that proxies need. It rarely changes, because each change goes to all of them. */
+/**
+ * The *routing*: the part of the group view that proxies need. It is designed to change rarely, because each change is pushed to all
+ * proxies.
+ */
 import * as v from 'valibot';
 import { count, hex } from '../../base/platform/json-shapes.js';
 import { memberName } from './member-list.js';
@@ -6,18 +9,18 @@ import { stallShape, type Report, type ServerReport } from './report.js';
 
 const slowServerShape = v.object({
   name: memberName,
-  /** Only in a cluster. */
+  /** The server's node id; only in a cluster. */
   nodeId: v.optional(hex),
-  /** The command that it is stuck in. */
+  /** The command that the server is stuck in. */
   stall: v.optional(stallShape),
-  /** It is working, within the busy timeout. */
+  /** The server is running a slow command, within the busy timeout. */
   isBusy: v.boolean(),
 });
 
 export const routingShape = v.object({
-  /** Null in a cluster, and at a member that takes no part in a group. */
+  /** The announced master. Null in a cluster, and at a member that does not participate in a group. */
   announcement: v.nullable(v.object({ master: memberName, epoch: count })),
-  /** The member runs and hears a majority, so it will learn of the next master. */
+  /** The member is running and reaches a majority, so it will learn of the next master. */
   isReliable: v.boolean(),
   /** A failover may take this long to begin. */
   downAfterMs: count,
@@ -27,7 +30,7 @@ export const routingShape = v.object({
 
 export type Routing = Readonly<v.InferOutput<typeof routingShape>>;
 
-/** @param all the reports that the member has, with its own */
+/** @param all the reports that the member has, including the local one */
 export function routingOf(
   { sentinel, phase }: Report,
   all: readonly Report[],

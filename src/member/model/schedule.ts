@@ -6,7 +6,7 @@ import { Alarm } from '../../base/platform/alarm.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { MAX_RESYNC_MS, MIN_RESYNC_MS } from '../times.js';
 
-/** A plain clock will do for a caller that polls. */
+/** A clock with optional wake-ups. A plain clock suffices for a caller that polls. */
 export interface Deadlines {
   monotonicMs(): number;
   /** Only the earliest deadline is kept, so each reconciliation sets its deadlines again. */
@@ -40,7 +40,7 @@ export class Schedule implements Deadlines {
     return this.platform.clock.monotonicMs();
   }
 
-  /** The events of one turn share a reconciliation. */
+  /** Schedules a reconciliation. All events of one event loop turn share it. */
   readonly onEvent = (): void => {
     this.noteChange();
     if (this.isRequested) return;
@@ -56,7 +56,7 @@ export class Schedule implements Deadlines {
     this.eventAtMs = this.monotonicMs();
   }
 
-  /** Turns a difference from the last sample into an event. */
+  /** Schedules a reconciliation if the polled inputs differ from the last sample. */
   sample(inputs: unknown): void {
     const text = JSON.stringify(inputs);
     if (text !== this.lastSample) this.onEvent();
@@ -74,11 +74,11 @@ export class Schedule implements Deadlines {
   }
 
   private setAlarm(): void {
-    // A timer may round a shorter delay to none.
+    // At least 1 ms, because a timer may round a shorter delay to zero.
     this.alarm.set(Math.max(Math.min(this.deadlineMs, this.resyncAtMs), this.monotonicMs() + 1));
   }
 
-  /** The reconciliation after an event has postponed the resync for which the alarm was set. */
+  /** The alarm may be early, because a reconciliation after an event postpones the resync for which it was set. */
   private onAlarm(): void {
     const nowMs = this.monotonicMs();
     if (nowMs < Math.min(this.deadlineMs, this.resyncAtMs)) return this.setAlarm();

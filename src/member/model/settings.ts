@@ -1,4 +1,4 @@
-/** The operator's settings of a member. They may change between starts; the state is in the folder (folder.ts). */
+/** The operator's settings of a member. They may change between starts, unlike the state in the data directory (folder.ts). */
 import type { Credentials } from '../../client/credentials.js';
 import type { LogFormat, Logger, LogLevel } from '../../base/log/logger.js';
 import type { Network, Platform } from '../../base/platform/platform.js';
@@ -9,24 +9,24 @@ import type { MemberList, MemberName } from './member-list.js';
 import type { MemoryBudget } from './memory-budget.js';
 import type { ProcessLimits } from './process-limits.js';
 
-/** The settings that a proxy without a member needs too. */
+/** The settings that a sidecar proxy needs too. */
 export interface AccessSettings {
   readonly list: MemberList;
   /** The numeric address to listen on. */
   readonly bindHost: string;
-  /** Further ones, if the member's name has several. */
+  /** Additional addresses to listen on, if the member's name resolves to several. */
   readonly otherBindHosts?: readonly string[];
-  /** The passwords of clients at this moment, the preferred one first. Empty: clients need none. */
+  /** The current client passwords, the preferred one first. Empty if clients need none. */
   passwords(): readonly string[];
-  /** Only for a proxy that is no member: the ACL user whose passwords those are. */
+  /** Only for a sidecar proxy: the ACL user to whom `passwords` belong. */
   readonly username?: string;
   /** Gives the present certificate for each connection; null without TLS. */
   readonly listenTls: (() => TlsServerSettings) | null;
-  /** Absent where the system sets none. */
+  /** The limits of descriptors and memory; absent where the operating system sets none. */
   readonly limits?: ProcessLimits;
   /** `--ephemeral` */
   readonly isEphemeral?: boolean;
-  /** These come before the settings that the proxy gets from the others. */
+  /** Proxy settings that override those derived from the other settings. */
   readonly proxy?: ProxySettings;
 }
 
@@ -36,14 +36,16 @@ export interface FrontSettings extends AccessSettings {
 }
 
 export interface MemberSettings extends AccessSettings {
-  /** Only the member replaces it, before a reconciliation, so that all decisions of that reconciliation see one list. */
+  /**
+   * The member list. Only `Member` replaces it, before a reconciliation, so that all decisions of that reconciliation see the same list.
+   */
   list: MemberList;
-  /** The list of `--members-file` at this moment. It is that of a cluster, and has this member. */
+  /** Reads the current list of `--members-file`. It is always a cluster's list, and includes this member. */
   readonly presentList?: () => MemberList;
   readonly self: MemberName;
   /** Only in the settings of one shard's server, whose directory replaces the member's (supervision/shard-server.ts). */
   readonly shard?: ShardId;
-  /** The addresses of the machine. At one that it has lost, the original of a clone may run. */
+  /** The machine's addresses. If the machine loses one, it may be a clone whose original still runs at that address. */
   readonly machineAddresses?: readonly string[];
   /** An absolute path. */
   readonly directory: string;
@@ -56,24 +58,24 @@ export interface MemberSettings extends AccessSettings {
   readonly isOpenToClients?: boolean;
   /** `--discovery-without-password` */
   readonly isDiscoveryOpen?: boolean;
-  /** For INFO and SLAVEOF at the replicas that belong to no member. */
+  /** The credentials for INFO and SLAVEOF at replicas that belong to no member. */
   readonly externalReplicaLogin?: Credentials;
   /** `--refuse-when-cut-off` */
   readonly refusesWhenCutOff?: boolean;
   readonly downAfterMs: number;
-  /** How long one command may run. Absent if it has no more time than any other silence. */
+  /** How long one command may run. If absent, a slow command gets no more time than any other unresponsiveness. */
   readonly busyTimeoutMs?: number;
   /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
   readonly watchesMachines?: boolean;
-  /** The member's part of its machine or container. */
+  /** The member's share of its machine's or container's memory. */
   readonly totalMemoryBytes?: number;
   /** The `maxmemory` of the machine, unless `--config` or the group has another one. */
   memoryBudgetBytes: number;
-  /** Absent: the defaults of a server outside a member. */
+  /** The buffer limits of each server. If absent, the defaults of a standalone server apply. */
   bufferBytes?: MemoryBudget['bufferBytes'];
-  /** By `--maxmemory`, and not derived from the machine. */
+  /** The memory budget comes from `--maxmemory`, and is not derived from the machine. */
   readonly isBudgetGiven?: boolean;
-  /** Absolute paths, for the server. */
+  /** The absolute paths of the server's TLS files. */
   readonly tlsFiles: {
     readonly certificate: string;
     readonly key: string;
@@ -84,15 +86,15 @@ export interface MemberSettings extends AccessSettings {
   readonly logFormat: LogFormat;
 }
 
-/** The operator's further directives. */
+/** What the member needs to know of the operator's `--config` file. */
 export interface OperatorConfig {
   /** An absolute path; null without a file. */
   readonly path: string | null;
-  /** The names of the snapshot, of a log in one file, and of the log's manifest, relative to the folder. */
+  /** The paths of the snapshot, of a single-file AOF, and of the AOF manifest, relative to the data directory. */
   readonly snapshotFile: string;
   readonly oldLogFile: string;
   readonly manifestFile: string;
-  /** Its `maxmemory`. */
+  /** The `maxmemory` in that file. */
   readonly memoryBudgetBytes?: number;
   readonly hasUsers?: boolean;
   readonly hasBacklogSize?: boolean;
@@ -105,13 +107,13 @@ export interface RunningProcess {
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
 }
 
-/** The surroundings of a member: real processes, or those of the simulator. */
+/** The environment of a member: real processes, or those of the simulator. */
 export interface Machine {
   readonly platform: Platform;
   /** Connects to the members, with TLS if the settings have it. */
   readonly network: Network;
   logOf(part: 'member' | 'proxy', shardName?: string): Logger;
-  /** Starts a process that ends with this one. `onExit` is called once, later, with a phrase such as `status 1`. */
+  /** Starts a child process that exits with this one. `onExit` is called once, asynchronously, with a phrase such as `status 1`. */
   startProcess(
     kind: PartKind,
     configPath: string,

@@ -5,11 +5,11 @@ import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
 
 export interface PasswordRecord {
   readonly hash: string;
-  /** Odd while the password is in use, and even while the group has given it up. The greater number wins. */
+  /** Odd while the password is in use, and even while it is retired. The higher version wins. */
   readonly version: number;
 }
 
-/** The part that members exchange. */
+/** The part of the ledger that members exchange. */
 export interface SharedLedger {
   readonly changes: Changes;
   /** Sorted by hash. */
@@ -22,10 +22,10 @@ export const sharedLedgerShape: Shape<SharedLedger> = v.object({
   passwords: passwordsShape,
 });
 
-/** Text. */
+/** One change as `vedette group changes` shows it. Its fields are Unicode text, and not bytes. */
 export interface ListedChange {
   readonly subject: string;
   readonly value: string;
-  /** Null if the file has no such line. */
+  /** The value in `--config`; null if that file has no such line. */
   readonly inFile: string | null;
 }

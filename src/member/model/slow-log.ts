@@ -1,8 +1,8 @@
 /**
- * The slow log of a group or cluster. Each member with data has a copy in memory, so it lasts while one of them runs. Pure.
+ * The slow log of a group or cluster. Each data member has a copy in memory, so the log lasts as long as one of them runs. Pure.
  *
- * A member gives another one its whole copy once, and then only the entries of its own server. SLOWLOG RESET at any server begins a new
- * generation, which replaces the entries of earlier ones.
+ * A member sends a peer its complete copy once, and afterwards only the entries of its local server. SLOWLOG RESET at any server starts a
+ * new generation, which replaces the entries of earlier ones.
  */
 import * as v from 'valibot';
 import {
@@ -43,7 +43,7 @@ export function joinedSlowLogs(logs: readonly SlowLog[]): SlowLog {
 }
 
 export class GroupSlowLog {
-  /** Counts the news of the own server. */
+  /** Incremented at each update from a local server. */
   serial = 0;
   private log: SlowLog = { generation: 0, entries: [] };
   private readonly serials = new WeakMap<Entry, number>();
@@ -55,7 +55,7 @@ export class GroupSlowLog {
     private readonly runId: string,
   ) {}
 
-  /** The same news may come again. */
+  /** Adds the entries of a local server. The same update may be passed more than once. */
   takeOwn(news: SlowLogNews | null, server: string = this.self): void {
     if (news === null) return;
     const { runId, resets } = news;
@@ -78,11 +78,11 @@ export class GroupSlowLog {
 
   takeShared(member: MemberName, shared: SharedSlowLog): void {
     this.cursors.set(member, shared.cursor);
-    // Of equal entries the later one stays, which has its serial.
+    // The local copy of a duplicate entry wins, because it has the serial number.
     this.log = joinedSlowLogs([shared, this.log]);
   }
 
-  /** Undefined without news. */
+  /** The entries after a reader's cursor; undefined if there is nothing new. */
   after(known: string | undefined): SharedSlowLog | undefined {
     const { generation, entries } = this.log;
     const cursor = `${this.runId} ${this.serial}`;

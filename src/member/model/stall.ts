@@ -1,16 +1,16 @@
-/** A command that has stalled or ended the server of a member of `vedette serve`. Pure. */
+/** A command that has stalled or crashed a member's server. Pure. */
 import type { StalledCommand } from '../../failover/stalled-command.js';
 
 export const STALL_OUTCOMES = ['running', 'ended', 'killed', 'crashed'] as const;
 
 export interface StallReport extends StalledCommand {
-  /** When the member has noticed it, on the wall clock. */
+  /** When the member noticed the stall, on the wall clock. */
   readonly sinceMs: number;
   /** `killed`: the member has restarted the server. */
   readonly outcome: (typeof STALL_OUTCOMES)[number];
 }
 
-/** The words that follow "The server". */
+/** Describes a stall, as the continuation of a sentence that begins with "The server". */
 export function describeStall({ command, client, outcome }: StallReport): string {
   const what = `'${command}' of the client ${client}`;
   switch (outcome) {

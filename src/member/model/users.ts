@@ -1,6 +1,6 @@
 /**
- * The users with which the parts of members log in. Their passwords follow from the group's secret, which a member gets when it
- * joins. So the password of clients can change without touching a link between members.
+ * The internal ACL users with which the members' components log in. Their passwords derive from the group's secret, which a member gets
+ * when it joins. So the client password can change without affecting any link between members.
  */
 import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
 import type { Credentials } from '../../client/credentials.js';
@@ -14,12 +14,12 @@ export type User = 'replica' | 'sentinel' | 'proxy' | 'member' | 'observer';
 
 const MOST_DIGESTS = 100;
 const HELLO = '&__sentinel__:hello';
-/** The page of a member asks what `vedette status` asks. It may queue its trial of a write, and discards it. */
+/** The dashboard sends the same commands as `vedette status`. It may queue a trial write in a transaction, which it discards. */
 const OBSERVING =
   '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
-/** The page also shows the load, and searches the largest keys. */
+/** The dashboard also shows the load, and searches for the largest keys. */
 const MEASURING = '+slowlog|get +slowlog|len +select +readonly +scan +type +memory|usage %R~*';
-/** The replication connection of `--backup` has the same login. In a cluster it also reads the keys of moving slots. */
+/** The replication connection of `--backup` logs in as the observer too. In a cluster it also reads the keys of moving slots. */
 const FOLLOWING = '+role +psync +replconf';
 const READING_SLOTS = '+exec +asking +cluster|getkeysinslot +dump +pexpiretime';
 
@@ -57,19 +57,19 @@ export interface ProxyLogins {
 }
 
 export class Users implements ProxyLogins {
-  /** A member needs the same few digests and commands at each reconciliation. */
+  /** Caches digests and commands, because each reconciliation needs the same few. */
   private readonly digests = new Map<string, string>();
   private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
   /** The hashes of the present and former passwords of clients. */
   private readonly knownHashes = new Set<string>();
 
-  /** @param keyring gives the present secrets, which change while the parts run */
+  /** @param keyring returns the current secrets, which change while the components run */
   constructor(
     private readonly hash: Hashing,
     private readonly keyring: () => Pick<Keyring, 'secret' | 'other'>,
   ) {}
 
-  /** Shows other members that this one has the secret. */
+  /** The token that proves to other members that this member has the group's secret. */
   get peerToken(): string {
     return this.derive('peer');
   }
@@ -84,8 +84,9 @@ export class Users implements ProxyLogins {
   }
 
   /**
-   * With a further password of the default user, the proxy keeps a client logged in whose own password was replaced.
-   * A server that is open to clients accepts any word, which must not become a login at other servers.
+   * Replaces a client's password with an internal password of the default user, so that the proxy can keep the client logged in after a
+   * password rotation. An unknown password is left alone, because a server that is open to clients accepts any password, which must not
+   * become a valid login at other servers.
    * @param login the arguments of AUTH
    */
   renewedLogin(login: readonly string[]): readonly string[] {
@@ -94,7 +95,7 @@ export class Users implements ProxyLogins {
     return isKnown ? [user, this.derive('renewal')] : login;
   }
 
-  /** The password is the present one at each reading. */
+  /** The credentials of an internal user. `password` is a getter, so it follows rotations of the secret. */
   loginOf(user: User): UserLogin {
     const derive = (): string => this.derive(user);
     return {
@@ -105,7 +106,7 @@ export class Users implements ProxyLogins {
     };
   }
 
-  /** The time to compare two digests tells nothing about a password. */
+  /** Checks a password by its digest, which is safe against timing attacks. */
   accepts(purpose: User | 'peer', password: string): boolean {
     return this.acceptedHashes(purpose).includes(this.hash.sha256Hex(password));
   }
@@ -113,7 +114,8 @@ export class Users implements ProxyLogins {
   /** The lines of a configuration file that define the users. */
   lines(part: PartKind | 'node', clientHashes: readonly string[]): string[] {
     const names = usersOf(part).map((user) => this.loginOf(user).username);
-    // With `acl-pubsub-default allchannels` a new user has all channels, and the rule for one would be an error.
+    // `resetchannels` comes first, because with `acl-pubsub-default allchannels` a new user has all channels, and a rule for one channel
+    // would be an error.
     const own = usersOf(part).map(
       (user, index) =>
         `user ${names[index]} on ${this.passwordRules(user).join(' ')} resetchannels ${RIGHTS[part][user]}`,
@@ -125,7 +127,7 @@ export class Users implements ProxyLogins {
     ];
   }
 
-  /** The commands that give the users of a running part exactly the present passwords. */
+  /** The commands that give the users of a running component exactly the current passwords. */
   passwordCommands(part: PartKind | 'node', clientHashes: readonly string[]): readonly (readonly string[])[] {
     const { secret, other } = this.keyring();
     const basis = `${secret} ${other} ${clientHashes.join()}`;
@@ -181,20 +183,23 @@ export function passwordHash(hash: Hashing, password: string): string {
   return hash.sha256Hex(bytesFromText(password));
 }
 
-/** Version 6 takes this as the proof of a password, although the hash suffices to make it. Without passwords that hash is empty. */
+/**
+ * Protocol version 6 accepts this token as proof of a password, although the password's hash suffices to compute it. Without passwords the
+ * hash is empty.
+ */
 export function passwordToken(hash: Hashing, hashOfPassword: string): string {
   return hash.sha256Hex(`member ${hashOfPassword}`);
 }
 
-/** Only the password itself gives this. A member checks it against its SHA-256, the verifier. */
+/** A proof that can only be computed from the password itself. A member checks it against its SHA-256, the *verifier*. */
 export function passwordProof(hash: Hashing, password: string): string {
   return hash.sha256Hex(`member proof ${bytesFromText(password)}`);
 }
 
-/** The fields with which a request shows a member that the sender knows these passwords of clients. */
+/** The request fields that prove to a member that the sender knows client passwords. */
 export interface PasswordLogin {
   readonly passwordTokens: readonly string[];
-  /** Absent in version 6. */
+  /** Absent in protocol version 6. */
   readonly passwordProofs?: readonly string[];
 }
 

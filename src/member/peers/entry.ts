@@ -1,4 +1,4 @@
-/** Decides what the sender of a request may get from a member. Pure. */
+/** Authorizes a request at the peer port: decides what its sender may get from this member. Pure. */
 import { versionRefusal } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { Keyring } from '../model/keyring.js';
@@ -8,30 +8,30 @@ import type { PeerRequest } from './protocol.js';
 import { impliedRequestVersion } from './version-6.js';
 
 export interface EntryFacts {
-  /** Null before this member has a group. */
+  /** The id of this member's group; null before it has one. */
   readonly groupId: string | null;
   readonly keyring: Keyring;
-  /** The members that this one counts to the group. */
+  /** The members that this member considers part of the group. */
   readonly names: readonly MemberName[];
-  /** This member, and the others that it hears from. */
+  /** The reports of this member and of its reachable peers. */
   readonly reports: readonly Pick<Report, 'name' | 'list'>[];
   readonly hasParts: boolean;
   /** The sender's own report has shown an unsupported version. */
   readonly isRefusedRun: boolean;
-  /** Whether the sender has shown an accepted secret, and an accepted password of clients. */
+  /** Whether the sender has presented an accepted group secret, and an accepted client password. */
   readonly hasSecret: boolean;
   readonly hasPassword: boolean;
-  /** It has the login of an ACL user. */
+  /** The sender has presented the credentials of an ACL user. */
   readonly isGroupUser?: boolean;
   /** The sender's keyring is this member's. */
   readonly hasKeyring: boolean;
 }
 
 export interface Grant {
-  /** The sender gets the ledger, and may ask for a turn. */
+  /** The sender is a peer in this group: it gets the ledger, and may request a turn to change users and settings. */
   readonly isFellow: boolean;
   readonly getsKeyring: boolean;
-  /** The sender joins, or separates. */
+  /** The sender gets the group's secret, because it is joining or separating. */
   readonly getsSecret: boolean;
   /** The sender is a proxy with the login of an ACL user. */
   readonly getsOnlyTopology?: true;
@@ -54,11 +54,11 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
       };
     return { isFellow: false, getsKeyring: getsSecret, getsSecret };
   }
-  // A member that is new to the group could as well join again with the password.
+  // A new member with the password is accepted although it is not listed, because it could simply join again with that password.
   const isWelcome =
     request.sender !== null &&
     (facts.names.includes(request.sender.name) || (request.isNew === true && facts.hasPassword));
-  // A secret does not lead to the next one, because whoever had a retired password may have fetched it.
+  // The secret alone is not enough to get the next keyring, because whoever had a retired password may have fetched that secret.
   if (hasSecret)
     return { isFellow: true, getsKeyring: isWelcome && !facts.hasKeyring && facts.hasPassword, getsSecret };
 
@@ -76,7 +76,7 @@ export function decideEntry(request: PeerRequest, facts: EntryFacts): Entry {
         : 'REMOVED The others do not list it, and have changed their secret. Stop it for good, or list it again at the others.',
     };
   }
-  // Copies get their new secret one by one.
+  // The members of a separating group get their new secret one at a time, so their secrets may differ meanwhile.
   const isSeparating = facts.hasPassword && isSameGroup && (request.wantsSecret || !hasParts);
   if (!isSeparating) return { refusal: 'OTHERGROUP This member belongs to another group.' };
   return { isFellow: false, getsKeyring: getsSecret, getsSecret };
@@ -90,7 +90,7 @@ function decideUserEntry({ subscribes, sender, order }: PeerRequest, { isGroupUs
   return { isFellow: false, getsKeyring: false, getsSecret: false, getsOnlyTopology: true };
 }
 
-/** One member that restarts with an outdated list must not bring a removed machine back. */
+/** Whether a majority lists the member, because one member that restarts with an outdated list must not bring a removed machine back. */
 function isListedByMost(name: MemberName, { keyring, reports }: EntryFacts): boolean {
   const { names } = keyring;
   if (names.length === 0 || names.includes(name)) return true;

@@ -13,7 +13,7 @@ export interface HeartbeatListener {
 
 export class MachineHeartbeat {
   private readonly listeners = new Set<Connection>();
-  /** There is one timer for all listeners, so that they miss a heartbeat at the same moment. */
+  /** There is one timer for all listeners, so that they all miss a heartbeat at the same time. */
   private timer: Timer | null = null;
 
   constructor(private readonly timers: Timers) {}

@@ -25,19 +25,22 @@ import { MachineHeartbeat } from './machine-heartbeat.js';
 import { toVersion6, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 
 const LONGEST_REQUEST_BYTES = 16 * 1024;
-/** A few commands may cross large updates on their way. A peer that sends more does not read its replies. */
+/**
+ * A peer may send a few commands while a large update is still on its way to it. A peer that sends more than this is not reading its
+ * replies.
+ */
 const MAX_CROSSING_COMMANDS = 4;
 
-/** The connection of a server. */
+/** The connection of a server that requests a witness's vote. */
 export interface Caller {
   readonly isGone: boolean;
-  /** Takes a line of RESP, without its end. */
+  /** Sends one line of RESP, given without its CRLF. */
   reply(line: string): void;
 }
 
-/** An admitted request, for as long as it is the last one of its stream. */
+/** An authorized request that stays active until the next request on its stream. */
 export interface Subscription {
-  /** The answer that the request would get now. Its login is checked again. */
+  /** The response that the request would get now. Its credentials are checked again. */
   current(): PeerAnswer | ReplyError;
   onPing(): Pong;
 }
@@ -47,7 +50,7 @@ export type RequestHandler = (
   reply: (answer: PeerAnswer | ReplyError, subscription?: Subscription) => void,
 ) => void;
 
-/** Answers the servers that log in at this port. */
+/** The witness that handles the vote requests of servers that log in at this port. */
 interface Witness {
   accepts(login: readonly string[]): boolean;
   ask(words: readonly string[], caller: Caller): void;
@@ -79,7 +82,7 @@ export class PeerPort {
       for (const each of visitors) each.closeIfIdle();
     });
     if (visitors.size <= this.mostConnections) return;
-    // The oldest stranger goes, or else the oldest proxy, which can subscribe at another member.
+    // At the limit, close the oldest unauthenticated connection, or else that of the oldest proxy, which can subscribe at another member.
     const all = [...visitors];
     (
       all.find((other) => other !== visitor && !other.hasLoggedIn) ??
@@ -98,7 +101,7 @@ export class PeerPort {
   }
 }
 
-/** One connection. Its peer has one command in flight at a time. */
+/** One connection to the peer port. Its peer has one command in flight at a time. */
 class Visitor implements ConnectionHandler {
   hasLoggedIn = false;
   isGone = false;
@@ -112,7 +115,7 @@ class Visitor implements ConnectionHandler {
   private sent: { readonly report: Report; readonly reportText: string; readonly rest: string } | null = null;
   private isActive = true;
   private isVersion6 = false;
-  /** Set when a server has logged in. */
+  /** The witness that handles this connection's vote requests. Set when a server has logged in. */
   private voter: Witness | null = null;
 
   constructor(
@@ -211,7 +214,7 @@ class Visitor implements ConnectionHandler {
     else this.heartbeat.remove(this.connection);
   }
 
-  /** The update goes first, so that the offset never belongs to a later term than the subscriber's report. */
+  /** Sends a pending update before the PONG, so that the offset in the PONG never belongs to a later term than the subscriber's report. */
   private pong(subscription: Subscription): void {
     const isBehind = this.flow === 'behind';
     this.flow = 'open';
@@ -258,7 +261,7 @@ function requestOf([name, body]: readonly string[]): PeerRequest | null {
   return name === COMMAND && body !== undefined ? parseJson(textFromBytes(body), requestShape) : null;
 }
 
-/** The stamp stands for the report. */
+/** Serializes a response for comparison. The report is left out, because its stamp represents it. */
 function withoutReport(answer: PeerAnswer): string {
   return JSON.stringify({ ...answer, report: undefined });
 }

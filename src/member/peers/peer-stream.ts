@@ -32,14 +32,14 @@ import {
 } from './protocol.js';
 
 export interface PeersOwner {
-  /** A member also connects to its own name, to find a clone. It needs no updates from itself. */
+  /** The local member's run id. A member also connects to its own name, to detect a clone, but needs no updates from itself. */
   readonly ownRunId?: string;
-  /** Default: `report`. */
+  /** The topic to subscribe to. Default: `report`. */
   readonly topic?: Topic;
   request(receiver: MemberName): PeerRequest;
-  /** Sees each answer of the right member first, and returns the one to keep. */
+  /** Preprocesses each response from the expected member, and returns the response to keep. */
   take?(answer: PeerAnswer): PeerAnswer;
-  /** Not called for a heartbeat, or an answer without changes. */
+  /** Called when the member's state changes, but not for a heartbeat or an unchanged response. */
   onChange(): void;
 }
 
@@ -51,7 +51,7 @@ export class PeerStream {
   contact: Contact = { kind: 'untried', round: 0 };
   answeredAtMs: number | null = null;
   roundTripMs = 0;
-  /** The member's wall clock minus this monotonic one, so that a step of this wall clock shows immediately. */
+  /** The member's wall clock minus the local monotonic clock, so that a step of the local wall clock shows immediately. */
   clockBaseMs: number | null = null;
   private connection: ClientConnection | null = null;
   /** False before the first answer on a connection. */
@@ -76,7 +76,7 @@ export class PeerStream {
     this.retry = platform.timers.after(0, () => this.send('request'));
   }
 
-  /** Empty unless the member answers. */
+  /** The member's run id; empty unless it is reachable. */
   get runId(): string {
     return this.report?.runId ?? '';
   }
@@ -98,14 +98,17 @@ export class PeerStream {
     if (this.report !== undefined && this.hasNewRequest) this.send('request');
   }
 
-  /** The member has sent a request to this one. It may have restarted, or may have no stream to push a change on. */
+  /**
+   * Called when the member has sent a request to the local one. Requests a new report if the member may have restarted, or has no stream on
+   * which to push a change.
+   */
   onVisit(stamp: string): void {
     const isKnown = this.isStreaming ? stamp.startsWith(this.runId) : stamp === this.stamp;
     if (!isKnown && stamp !== this.visitStamp) this.send('request');
     this.visitStamp = stamp;
   }
 
-  /** Returns the function that ends the machine heartbeat. */
+  /** Subscribes to the member's machine heartbeat, and returns the function that unsubscribes. */
   listen(listener: HeartbeatListener): () => void {
     this.listeners.add(listener);
     this.refresh();
@@ -198,7 +201,7 @@ export class PeerStream {
     const wasEstablished = this.isStreaming || this.inFlight === null;
     this.disconnect();
     if (!isTimeout) for (const listener of this.listeners) listener.close();
-    // Only a new connection shows whether the member has gone with the former one.
+    // Reconnects immediately, because only a new connection shows whether the member is gone, or just the old connection.
     if (wasEstablished && !isTimeout) this.send('request');
     else this.take(error ?? new ClientError('CLOSED', 'It has closed the connection'), this.sentRound);
   }
@@ -210,7 +213,7 @@ export class PeerStream {
     }
     if (!this.isStreaming || !Array.isArray(reply)) return false;
     this.take(answerIn(reply[0], this.report), this.contact.round);
-    // Either command acknowledges the update.
+    // Either a request or a PING acknowledges the pushed update.
     if (this.connection !== null) this.send(this.hasNewRequest ? 'request' : 'ping');
     return true;
   }
@@ -243,7 +246,7 @@ export class PeerStream {
       this.answeredAtMs = this.platform.clock.monotonicMs();
       if (this.clockBaseMs === null && this.owner.topic === undefined) this.next ??= 'ping';
     } else {
-      // A new connection looks the name up again.
+      // Disconnects, so that the next connection resolves the name again.
       this.disconnect();
       const delayMs = this.next === 'request' ? 0 : contact.kind === 'absent' ? RECONNECT_MS : RETRY_MS;
       this.retry = this.platform.timers.after(delayMs, () => this.send('request'));
@@ -254,7 +257,7 @@ export class PeerStream {
   private outcomeOf(answer: PeerAnswer | Error): ContactState {
     if (!isError(answer)) {
       const { report } = answer;
-      // A name may be outdated, or a second name of a listed machine.
+      // The name may resolve to an outdated address, or be an alias of another listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it resolves to the member ${report.name}`, found: report };
       const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;
@@ -285,7 +288,7 @@ export class PeerStream {
   }
 }
 
-/** Apart from the reports, which their stamps stand for. */
+/** Compares two contacts except for their reports, which are compared by their stamps. */
 function isSameContact(a: Contact, b: Contact): boolean {
   if (a.round !== b.round || a.kind !== b.kind) return false;
   if (a.kind !== 'answered' || b.kind !== 'answered') return true;

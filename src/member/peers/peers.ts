@@ -1,4 +1,4 @@
-/** The streams from a set of members, and the latest state that each has brought. */
+/** The streams from a set of members, and the latest state received on each. */
 import type { Contacts } from '../model/contact.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
@@ -24,27 +24,27 @@ export class Peers {
     return new Map([...this.streams].map(([name, { contact }]) => [name, contact]));
   }
 
-  /** The reports of the members that answer. */
+  /** The reports of the reachable members. */
   get reports(): Report[] {
     return [...this.streams.values()].flatMap(({ report }) => report ?? []);
   }
 
-  /** The run that answers under this name; empty if none does. */
+  /** The run id of the process that responds under this name; empty if none does. */
   runOf(name: MemberName): string {
     return this.streams.get(name)?.runId ?? '';
   }
 
-  /** The monotonic time of the last answer; null unless this member answers. */
+  /** The monotonic time of a member's last response; null unless it is reachable. */
   answeredAtMs(name: MemberName): number | null {
     return this.answering(name)?.answeredAtMs ?? null;
   }
 
-  /** The time that the last answer took; null unless this member answers. */
+  /** The round trip of a member's last response; null unless it is reachable. */
   roundTripMs(name: MemberName): number | null {
     return this.answering(name)?.roundTripMs ?? null;
   }
 
-  /** That member's wall clock minus this one's, to within half of the round trip; null if it is unknown. */
+  /** A member's wall clock minus the local one, accurate to half a round trip; null if it is unknown. */
   clockOffsetMs(name: MemberName): number | null {
     const { clock } = this.platform;
     const baseMs = this.answering(name)?.clockBaseMs ?? null;
@@ -71,12 +71,12 @@ export class Peers {
     for (const stream of this.streams.values()) stream.heartbeat(isUrgent);
   }
 
-  /** The owner's requests may have changed. */
+  /** Resends the owner's request on each stream where it has changed. */
   refresh(): void {
     for (const stream of this.streams.values()) stream.refresh();
   }
 
-  /** Returns the function that ends this member's machine heartbeat. */
+  /** Subscribes to a member's machine heartbeat, and returns the function that unsubscribes. */
   listen(name: MemberName, listener: HeartbeatListener): (() => void) | undefined {
     return this.streams.get(name)?.listen(listener);
   }
@@ -88,7 +88,7 @@ export class Peers {
     return this.round;
   }
 
-  /** Begins a round, and calls back when each member has answered or failed, or after `ROUND_MS`. */
+  /** Starts a round of requests, and calls back when each member has responded or failed, or after `PEER_ROUND_MS`. */
   afterRound(callback: () => void): void {
     const round = this.beginRound();
     const finish = (): void => {

@@ -36,7 +36,7 @@ import { fromVersion6, impliedReportVersion, version6ReportShape, type Version6R
 
 export const COMMAND = 'MEMBER';
 export const PING = 'PING';
-/** Pushed as a status reply. */
+/** The machine heartbeat is pushed as an empty status reply. */
 export const MACHINE_HEARTBEAT = '';
 
 const TOPICS = ['report', 'routing', 'nothing'] as const;
@@ -68,44 +68,49 @@ export interface FileLogins {
 export interface PeerRequest extends PasswordLogin {
   /** Set by {@link commandOf}, and absent in version 6. The answer has the receiver's version in its report. */
   readonly protocol?: number;
-  /** Null before the sender has joined a group. */
+  /** Proves that the sender has the group's secret. Null before the sender has joined a group. */
   readonly groupToken: string | null;
-  /** Copies that have become a separate group have another secret, but the same id. */
+  /** A group that was separated from copied directories has a different secret, but the same group id. */
   readonly groupId?: string;
-  /** From a proxy, in place of the group's password (access/proxy-users.ts). */
+  /** The ACL credentials of a sidecar, instead of the group's password (access/proxy-users.ts). */
   readonly user?: UserLogin;
   readonly wantsSecret: boolean;
   /** The sending member, and a text that begins with its run id and changes with its report. */
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
-  /** The `id` in the sender's report. The answer has the highest generation of its volume that the receiver has heard. */
+  /** The `id` in the sender's report. The response has the highest generation of the sender's volume that the receiver has seen. */
   readonly senderId?: string;
   readonly order: Order | null;
-  /** The sender has the last report of this connection. While only the offset changes, the answer has that in its place. */
+  /**
+   * The sender has the last report of this connection. If only the offset has changed, the response has that offset instead of the report.
+   */
   readonly hasReport?: boolean;
-  /** The user or directive of `revert`, the `LayoutRequest` of `change-layout`, the version of `force-layout`, the `ShardId` of `empty-shard`, or the `serverName` that another order is for. */
+  /**
+   * The argument of the admin command: the user or directive of `revert`, the `LayoutRequest` of `change-layout`, the version of
+   * `force-layout`, the `ShardId` of `empty-shard`, or otherwise the `serverName` of the target server.
+   */
   readonly subject?: string;
-  /** For `accept-loss` and `adopt-slots`: the slots whose keys the operator has given up. */
+  /** For `accept-loss` and `adopt-slots`: the slots whose loss the operator has accepted. */
   readonly lostSlots?: string;
-  /** The sender's own keyring and ledger. The answer has the receiver's if they differ. */
+  /** The stamps of the sender's keyring and ledger. The response has the receiver's keyring or ledger if they differ. */
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
   readonly ledger?: string;
-  /** The position of the sender's ledger, and that up to which it has the receiver's (access/ledger-exchange.ts). */
+  /** The position of the sender's ledger, and the position up to which the sender has merged the receiver's (access/ledger-exchange.ts). */
   readonly position?: Position;
   readonly cursor?: Position;
-  /** The sender has joined, and the others have never listed it. */
+  /** The sender has joined the group, but the other members have never listed it. */
   readonly isNew?: boolean;
   readonly wantsTurn?: boolean;
-  /** The cursor of the receiver's last slow log, or empty for all of it. Without it the answer has none. */
+  /** The sender's cursor in the receiver's slow log, or empty to get all entries. Without this field the response has no slow log. */
   readonly slowLogCursor?: string;
-  /** From a witness: the digest of the receiver's {@link FileLogins}. The answer has them if they differ. */
+  /** From a witness: the digest of the receiver's {@link FileLogins} as it knows them. The response has the logins if they differ. */
   readonly fileLogins?: string;
   readonly wantsWaits?: boolean;
-  /** From a `--proxy-only`, because the members cannot ask it. */
+  /** The latency histogram of a sidecar. The sidecar pushes it, because the members cannot query sidecars. */
   readonly waits?: ProxyWaits;
-  /** From a `--proxy-only` that refuses the receiver's group: the dataset that it has served. */
+  /** From a sidecar that refuses the receiver's group: the dataset that it has served. */
   readonly expectedDataset?: string;
   readonly subscribes?: Topic;
-  /** Asks for the machine heartbeat. */
+  /** Subscribes to the machine heartbeat. */
   readonly wantsPulse?: boolean;
 }
 
@@ -114,23 +119,23 @@ export interface PeerAnswer {
   readonly stamp: string;
   readonly routing?: Routing;
   readonly secret: string | null;
-  /** The result of the order, as a sentence. */
+  /** The result of the admin command, as a sentence. */
   readonly outcome: string | null;
   readonly keyring?: Keyring;
   readonly ledger?: SharedLedger;
-  /** The sender's next cursor; null if it does not get the ledger. */
+  /** The requester's next cursor in the ledger; null if it does not get the ledger. */
   readonly position?: Position | null;
   readonly fileLogins?: FileLogins;
   readonly grantsTurn?: boolean;
   readonly rememberedGeneration?: number;
   readonly slowLog?: SharedSlowLog;
-  /** Those of the member's proxy, and of each `--proxy-only` that it hears from. */
+  /** The latency histograms of the member's proxy, and of each sidecar that reports to it. */
   readonly waits?: readonly ProxyWaits[];
-  /** The result of the order `list-changes`. */
+  /** The result of the admin command `list-changes`. */
   readonly changes?: readonly ListedChange[];
 }
 
-/** Takes the reason against an order, or null and the order's results. */
+/** Gets the reason why an admin command is refused, or null and the command's results. */
 export type AdminCallback = (refusal: string | null, results?: Pick<PeerAnswer, 'changes'>) => void;
 
 const waitsShape: Shape<ProxyWaits> = v.object({
@@ -167,7 +172,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   wantsPulse: v.optional(v.boolean()),
 });
 
-/** An answer as it is sent. */
+/** A response in its wire format. */
 export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | Version6Report | number };
 
 export const answerShape: Shape<SentAnswer> = v.object({
@@ -189,7 +194,7 @@ export const answerShape: Shape<SentAnswer> = v.object({
   ),
 });
 
-/** Only the offset of a member without `--shards` travels apart from its report. */
+/** The replication offset that is sent separately from a report. Only a member without `--shards` does that. */
 export function offsetIn(report: Report): number | undefined {
   return serverIn(report)?.view?.offset;
 }
@@ -205,9 +210,9 @@ export function commandOf(request: PeerRequest): string[] {
 
 export interface Pong {
   readonly nowMs: number;
-  /** Null while no server answers. */
+  /** The server's replication offset; null while no server responds. */
   readonly offset: number | null;
-  /** Absent in version 6. */
+  /** The generation of the member's volume. Absent in protocol version 6. */
   readonly generation?: number;
 }
 
@@ -244,7 +249,7 @@ const versionShape = v.object({
   report: v.object({ runId: hex, protocol: v.optional(count), memory: v.optional(v.unknown()) }),
 });
 
-/** @param known the last report that this connection has brought, if any */
+/** @param known the last report received on this connection, if any */
 export function answerIn(reply: Reply | undefined, known?: Report): PeerAnswer | Error {
   if (reply instanceof ReplyError) return reply;
   const text = typeof reply === 'string' ? textFromBytes(reply) : '';

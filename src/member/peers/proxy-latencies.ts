@@ -1,4 +1,4 @@
-/** Keeps the latency histogram that each `--proxy-only` sends with its requests, for those who ask a member about the load. */
+/** Stores the latency histogram that each sidecar sends with its requests, for tools that query a member about the load. */
 import type { Clock } from '../../base/platform/platform.js';
 import type { Proxy } from '../../proxy/proxy.js';
 import type { ProxyWaits } from '../../proxy/waits.js';
@@ -11,7 +11,7 @@ export function waitsOf(id: string, proxy: Proxy | null): ProxyWaits | undefined
 }
 
 export class ProxyLatencies {
-  /** The latest last. */
+  /** The latency histogram of each sidecar, the most recently updated last. */
   private readonly heard = new Map<string, { readonly counts: readonly number[]; readonly atMs: number }>();
 
   constructor(

@@ -1,8 +1,8 @@
 /**
- * Notices a member that takes part in the group although no other member lists it. Nobody asks it, so only its own requests show it.
- * A new member begins like that, and so does a removed one that starts with an empty folder.
+ * Detects a member that participates in the group although no other member lists it. Nobody contacts such a member, so only its own
+ * requests reveal it. A new member starts like that, and so does a removed one that restarts with an empty data directory.
  *
- * In the same way a member without a group notices one that lists it.
+ * In the same way, a member without a group detects a member of an existing group that lists it.
  */
 import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -17,7 +17,7 @@ export class Visitors {
 
   constructor(private readonly clock: Clock) {}
 
-  /** The members that have asked lately, and that no other one lists. Others are among them until the next {@link notes}. */
+  /** The unlisted members that have recently sent requests. Listed members are included too, until the next call of {@link conditions}. */
   get names(): MemberName[] {
     return [...this.visits.keys()];
   }
@@ -27,17 +27,20 @@ export class Visitors {
     this.visits.set(name, { firstMs: this.visits.get(name)?.firstMs ?? nowMs, lastMs: nowMs });
   }
 
-  /** A member of a group has asked this one, which has none. */
+  /** Records that a member of an existing group has sent a request to this member, which has no group. */
   onClaim(name: MemberName): void {
     this.claim = { name, atMs: this.clock.monotonicMs() };
   }
 
-  /** Why this member helps to found no empty group yet; null if it may. Clients of the other group would use it. */
+  /**
+   * Why this member must not help to found an empty group yet; null if it may. Clients of the existing group that lists this member would
+   * use the empty one.
+   */
   objections({ names }: MemberList, self: MemberName): Note[] | null {
     const nowMs = this.clock.monotonicMs();
     const { claim } = this;
     const isAlone = names.length === 1;
-    // A listed member is asked, and its answer decides.
+    // A claim from a listed member is ignored here, because that member is queried, and its response decides.
     if (claim === null || nowMs - claim.atMs > REPORT_EXPIRY_MS || names.includes(claim.name))
       return isAlone && nowMs - (this.listeningSinceMs ??= nowMs) < ROUND_MS ? [] : null;
     if (isAlone) {

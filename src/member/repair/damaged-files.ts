@@ -1,4 +1,4 @@
-/** Finds damaged files in the folder of a member, and sets them aside. No file is deleted. */
+/** Finds corrupt files in a member's data directory, and moves them aside. No file is deleted. */
 import { basename, dirname, join } from 'node:path';
 import { CorruptNodesFile, parseNodesFile } from '../../cluster/nodes-file/codec.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
@@ -15,7 +15,7 @@ import type { MemberSettings } from '../model/settings.js';
 
 const UNWRITABLE_DISK =
   /No space left on device|Disk quota exceeded|Read-only file system|(?<=^Can't (?:fsync|repair) the AOF[^:]*: ).+/;
-/** A server that cannot write does not start either, but its files are sound. */
+/** With these errors a server does not start either, but its files are intact. */
 const FAILING_DISK = new RegExp(`${UNWRITABLE_DISK.source}|Too many open files`);
 const FEW_DATABASES = /DB index is out of range|to handle more than \d+ databases/;
 const MANIFEST_REPAIR =
@@ -24,12 +24,12 @@ const MANIFEST_REPAIR =
 const MOST_LINE_LENGTH = 160;
 
 export interface Damage {
-  /** The files to set aside together with the data. A sound vote stays, because a voter must not forget its promises. */
+  /** The files to move aside together with the data. An intact vote file stays, because a voter must not forget its promises. */
   readonly paths: readonly string[];
   readonly problem: string;
-  /** The files may be sound, and a new copy would not load either. */
+  /** The server has too few `databases`. The files may be intact, and a full resynchronization would not load either. */
   readonly lacksDatabases?: boolean;
-  /** How to go on with these files, if the usual tools cannot fix them. */
+  /** How an operator can repair these files, if the usual tools cannot. */
   readonly repair?: string;
 }
 
@@ -42,14 +42,14 @@ export class DamagedFiles {
     private readonly onDiskError: (problem: string) => void,
   ) {}
 
-  /** The last term that the server has promised; null if its file is damaged. */
+  /** The last term that the server has promised; null if its vote file is corrupt. */
   get promisedTerm(): number | null {
     const read = this.read(this.files.groupFilePath);
     if (read === null) return 0;
     return 'text' in read ? (parseState(read.text)?.promised.number ?? null) : null;
   }
 
-  /** Checks the small files, and takes the reason for which the last server could not load the data. */
+  /** Validates the small state files, and picks up the reason why the last server process could not load its data. */
   find(): Damage | null {
     const { groupFilePath, nodesPath } = this.files;
     const loadProblem = this.takeLoadProblem();
@@ -71,7 +71,11 @@ export class DamagedFiles {
       : null;
   }
 
-  /** Returns the new folder. The cause goes last, so that a member which dies in between finds it again. @throws the system's error */
+  /**
+   * Moves the data and the corrupt files into a new directory, and returns its path. The corrupt files go last, so that a member which dies
+   * in between detects the corruption again.
+   * @throws the system's error
+   */
   setAside({ paths }: Damage): string {
     const { disk, clock } = this.platform;
     const { directory } = this.settings;
@@ -82,7 +86,10 @@ export class DamagedFiles {
     return target;
   }
 
-  /** The manifest comes before the files that it names, because without it there is no log. */
+  /**
+   * The data files, in the order in which they are moved. The manifest comes before the files that it names, because without it there is no
+   * AOF.
+   */
   private dataPaths(): string[] {
     const { disk } = this.platform;
     const { directory, config } = this.settings;
@@ -101,7 +108,7 @@ export class DamagedFiles {
     return join(this.settings.directory, this.settings.config.manifestFile);
   }
 
-  /** A server would start empty beside its data. */
+  /** Finds an AOF under the name of an earlier `--config`. A server would ignore it, and start empty. */
   private findLogByFormerName(): Damage | null {
     const { files, settings, manifestPath } = this;
     const former = files.hasLog ? null : savedManifestFile(files.savedConfig('server'));
@@ -117,11 +124,11 @@ export class DamagedFiles {
     };
   }
 
-  /** Without a manifest a server starts empty, and writes over the files of the log. */
+  /** Finds an AOF without a manifest. A server would start empty, and overwrite its files. */
   private findLogWithoutManifest(): Damage | null {
     const { files, manifestPath } = this;
     const { disk } = this.platform;
-    // A founder makes the first log from its snapshot, and may have ended before the manifest.
+    // A founder creates its first AOF from its snapshot, and may have exited before it wrote the manifest.
     if (files.hasLog || (this.isFounding() && files.hasSnapshot)) return null;
     const logDirectory = dirname(manifestPath);
     if (disk.statusSync(logDirectory)?.isFile === true)
@@ -130,7 +137,7 @@ export class DamagedFiles {
     return { paths: [], problem: `${manifestPath} is missing`, repair: MANIFEST_REPAIR };
   }
 
-  /** A manifest that ends after its base is valid, and a server would start without the later writes. */
+  /** Finds a manifest that is truncated after its base file. It is still valid, so a server would start without the later writes. */
   private findCutManifest(): Damage | null {
     const { manifestPath } = this;
     const read = this.read(manifestPath);
@@ -148,7 +155,10 @@ export class DamagedFiles {
     return { paths: [], problem: `${manifestPath} lacks ${basename(unnamed)}`, repair: MANIFEST_REPAIR };
   }
 
-  /** The server would be a new node with the vote of the old one. It could win the elections of its shard, and never get the slots. */
+  /**
+   * Whether a cluster node has a vote, but no nodes.conf. It would start as a new node with the old node's vote, and could win its shard's
+   * elections without ever getting the slots.
+   */
   private get lacksNodesFile(): boolean {
     const { files, settings } = this;
     return settings.list.isCluster && !files.hasNodesFile && files.hasGroupRecord;
@@ -161,7 +171,7 @@ export class DamagedFiles {
     try {
       this.platform.disk.unlinkSync(path);
     } catch (error) {
-      // On a failing disk the file may be an old one, and nothing could be set aside.
+      // If the file cannot be deleted, the disk is failing: the file may be an old one, and nothing could be moved aside.
       if (isSystemError(error)) return null;
       throw error;
     }
@@ -186,7 +196,7 @@ export class DamagedFiles {
     }
   }
 
-  /** Null without a file. */
+  /** The file's text, or the read error; null if the file does not exist. */
   private read(path: string): { readonly text: string } | { readonly problem: string } | null {
     const { disk } = this.platform;
     try {
@@ -200,7 +210,7 @@ export class DamagedFiles {
   }
 }
 
-/** Null for an invalid one, whose problem the server tells at its start. */
+/** Null for an invalid manifest, which the server reports at its start. */
 function validManifest(text: string): Manifest | null {
   try {
     return parseManifest(text);
@@ -210,7 +220,7 @@ function validManifest(text: string): Manifest | null {
   }
 }
 
-/** The server's words in one line. They may quote the damaged bytes, and the member gives its own advice. */
+/** Shortens the server's load error to one line, because it may quote corrupt bytes, and the member gives its own advice. */
 function summaryOf(problem: string): string {
   // Redis's lines for a snapshot repeat the cause, and call a newer format an internal error.
   const newerSnapshot = describesNewerFormat(problem)

@@ -1,9 +1,9 @@
 /**
- * Finds a data file that somebody has put beside a server's AOF, as in an attempt to restore it. The server would load the AOF
- * and ignore that file, so it does not start.
+ * Finds a data file that somebody has put beside a server's AOF, as in an attempt to restore it. The server would load the AOF and ignore
+ * that file, so it is not started.
  *
- * A snapshot that the server has saved names its member. Any other file is known by its fingerprint in `member/known-files.txt`,
- * if a start has loaded it, or if it was there before that list.
+ * A snapshot that the server has saved contains its member's id. Any other file is recognized by its fingerprint in
+ * `member/known-files.txt`, if a start has loaded it, or if it is older than that list.
  */
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../base/platform/platform.js';
@@ -15,17 +15,17 @@ import type { MemberSettings } from '../model/settings.js';
 import { RETRY_MS } from '../times.js';
 
 const KNOWN_FILE = 'known-files.txt';
-/** A snapshot begins with the time of its creation, and its other fields. */
+/** This many leading bytes identify a snapshot, because it begins with its creation time and other metadata. */
 const HEAD_BYTES = 4096;
 
 interface Head {
   readonly version: string | null;
-  /** Undefined while it is being read, and empty for a while if that has failed. */
+  /** The file's first bytes. Undefined while they are being read, and empty for a while if the read has failed. */
   text?: string;
 }
 
 export class ForeignFiles {
-  /** The path of such a file. */
+  /** The path of a data file that the server has not written; null if there is none. */
   found: string | null = null;
   private readonly heads = new Map<string, Head>();
 
@@ -36,7 +36,10 @@ export class ForeignFiles {
     private readonly onChange: () => void,
   ) {}
 
-  /** False also while a file is being read. @throws the system's error */
+  /**
+   * Whether no foreign data file prevents the server's start. Also false while a file is being read.
+   * @throws the system's error
+   */
   allowsStart(memberId: string): boolean {
     const { disk, hash } = this.platform;
     const { directory, config } = this.settings;
@@ -51,7 +54,7 @@ export class ForeignFiles {
       .map(({ path, sizeBytes, head }) => ({ path, fingerprint: hash.sha256Hex(`${sizeBytes} ${head}`) }));
     const listPath = join(dirname(this.files.configPath('server')), KNOWN_FILE);
     const saved = this.files.savedConfig('server');
-    // An earlier release marks no snapshot, also after a rollback to it.
+    // An earlier release does not put the member's id into snapshots, also after a downgrade to it.
     const isFromEarlierRelease = saved.length > 0 && !saved.some(([name]) => name === DATASET_DIRECTIVE);
     const list = isFromEarlierRelease ? null : textIn(disk, listPath);
     const unknown = others.find(({ fingerprint }) => list?.includes(fingerprint) !== true);

@@ -1,4 +1,7 @@
-/** Applies decisions/repair.ts. It holds the parts back while their files are damaged or their disk fails, so the member goes on. */
+/**
+ * Applies decisions/repair.ts. It keeps the server from starting while its files are corrupt or its disk is failing, so that the member
+ * itself keeps running.
+ */
 import { join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
@@ -24,7 +27,7 @@ import { describesNewerFormat } from '../../data/rdb/newer-formats.js';
 import { DamagedFiles, type Damage } from './damaged-files.js';
 import { ForeignFiles } from './foreign-files.js';
 
-/** A volume that is away for a moment gives this error for sound files. */
+/** A volume that is briefly unavailable gives this error even for intact files. */
 const MAY_PASS = /Input\/output error/;
 const DENIED = /Permission denied/;
 
@@ -32,7 +35,7 @@ export interface RepairContext {
   readonly machine: Machine;
   readonly settings: MemberSettings;
   readonly folder: Folder;
-  /** The folder itself, except for the server of a shard. */
+  /** The member's data directory itself, or with `--shards` the directory of one shard. */
   readonly serverFiles: ServerFiles;
   readonly log: Logger;
   onChange(): void;
@@ -45,7 +48,7 @@ export class Repair {
   readonly check: DiskCheck;
   private damage: Damage | null = null;
   private damagedSinceMs: number;
-  /** When a read has last shown the damage. */
+  /** When a read last confirmed the corruption. */
   private confirmedAtMs = -Infinity;
   private retryMs = RETRY_MS;
   private retryAtMs = 0;
@@ -105,7 +108,7 @@ export class Repair {
       const text = `${shortName(self)} cannot write to ${directory}: ${cause}. Free up space or repair the disk. The member then resumes automatically.`;
       return { title: 'A member has a full or failing disk', text, command: null };
     }
-    // The member stays ready, because one busy volume under all members must not take them from a load balancer.
+    // A stuck fsync leaves the member ready, because one busy volume under all members must not remove them all from a load balancer.
     if (this.isFsyncOverdue) {
       const text = `An fsync of ${self} in ${directory} is stuck. Until it completes, this member cannot take part in a failover. Repair that disk, and do not stop any other member.`;
       return { title: 'A member has a hanging disk', text, command: null };
@@ -148,7 +151,7 @@ export class Repair {
     return { title: 'A member has corrupt files', text, command: null, isRepairable: this.hasOtherCopies };
   }
 
-  /** Reads a damaged state of the member again, and tells whether it has become sound. */
+  /** Reads a corrupt `member.json` again, and returns whether it has become valid. */
   recoversState(): boolean {
     const { folder } = this.context;
     if (this.damage?.paths.includes(folder.statePath) !== true) return false;
@@ -160,7 +163,7 @@ export class Repair {
     return true;
   }
 
-  /** Asked before each start of the server. */
+  /** Checks the disk and the files before each start of the server. */
   mayStart(): boolean {
     if (this.check.problem !== null) return false;
     if (this.damage !== null && this.nowMs < this.retryAtMs) return false;
@@ -188,13 +191,13 @@ export class Repair {
     } else if (this.nowMs < this.retryAtMs) this.setAside(groupView);
   }
 
-  /** Sets the damaged files aside if the group can spare them, and tells whether it has. */
+  /** Moves the corrupt files aside if the group does not need them, and returns whether it has. */
   setAside(groupView: GroupView): boolean {
     const { damage, files } = this;
     const { log, settings, serverFiles } = this.context;
     if (damage === null || damage.lacksDatabases === true) return false;
     const isWitness = settings.list.witnesses.includes(settings.self);
-    // A member's corrupt state costs the data of all its shards.
+    // A corrupt `member.json` makes the member discard the data of all its shards.
     const isOfAllShards = settings.shard === undefined && settings.list.shardCount !== undefined;
     const shards = groupView.shards.filter((shard) =>
       isOfAllShards && shard.named !== undefined

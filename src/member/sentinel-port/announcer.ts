@@ -1,4 +1,7 @@
-/** Keeps the master and the epoch that a member names (decisions/announcement.ts), and saves them with the external replicas in `member/sentinel.conf`. */
+/**
+ * Tracks the master and the epoch that a member announces (decisions/announcement.ts), and saves them with the external replicas in
+ * `member/sentinel.conf`.
+ */
 import { infoFields } from '../../client/info.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
@@ -32,12 +35,15 @@ export class Announcer {
   private saved: Announcement | null = null;
   private proven: Announcement | null = null;
   private isProving = false;
-  /** The callbacks for the write after the running one; null while none runs. */
+  /** The callbacks of the next write, which follows the one in progress; null while no write is in progress. */
   private nextWrite: ((isSaved: boolean) => void)[] | null = null;
-  /** Until `member.json` has a list, these lines tell the admission where the folder comes from. */
+  /**
+   * The `known-` lines of a former sentinel. They are preserved until `member.json` has a member list, because admission uses them to
+   * detect a copied directory.
+   */
   private readonly knownLines: readonly string[];
 
-  /** @param lines those of the file */
+  /** @param lines the lines of the saved `member/sentinel.conf` */
   constructor(
     private readonly context: PortContext,
     groupView: GroupView,
@@ -68,7 +74,7 @@ export class Announcer {
     const known = [next, ...others];
     if (leader !== null && !isSameAnnouncement(announcementAbove(known, leader), next))
       this.prove(leader.name, known);
-    // Clients do not wait for the disk, because the servers and the other members tell the same after a restart.
+    // The announcement takes effect before it is saved, because after a restart the servers and the other members report the same master.
     if (!this.isSaved && this.nextWrite === null) this.write([]);
   }
 
@@ -83,7 +89,10 @@ export class Announcer {
     else this.nextWrite.push(callback);
   }
 
-  /** The proof is later than all `known` announcements, so none of them can name a successor of this master. */
+  /**
+   * Runs a leadership check before announcing a master with a higher epoch. The check is later than all `known` announcements, so none of
+   * them can name a successor of this master.
+   */
   private prove(master: MemberName, known: readonly Announcement[]): void {
     if (this.isProving) return;
     this.isProving = true;

@@ -1,4 +1,4 @@
-/** The subcommands of SENTINEL at a member. Changed settings hold at this member alone, until it restarts. */
+/** The SENTINEL subcommands at a member's Sentinel port. Changed settings apply to this member only, until it restarts. */
 import { isOwnPart, refusalWith } from '../../instance/administration/guards.js';
 import { sameAddress } from '../../client/address.js';
 import { NOT_AN_INTEGER } from '../../engine/commands/error-texts.js';
@@ -59,7 +59,7 @@ export function portCommands(parts: CommandParts): CommandSpec[] {
     ckfailover: withMaster((client, words) => answerWithChecks(client, words, requests.trials)),
     'info-cache': (client, request) => requests.writeInfos(client, request.texts(2)),
     'is-master-down-by-addr': (client, request) => answerWhetherDown(parts, client, request.texts(2)),
-    // A member is never a candidate among sentinels, so it need not know the others.
+    // A member is never a candidate in an election among sentinels, so it ignores their candidacies.
     standing: ({ reply }) => reply.ok(),
     'stand-down': ({ reply }) => reply.ok(),
   };
@@ -95,7 +95,7 @@ function inspections({ group, events, announcer, masterQueries }: CommandParts) 
     sentinels: withMaster((client) => writeAll(client, [...group.sentinels.values()])),
     'get-master-addr-by-name': (client, request) => {
       if (request.text(2) !== MASTER_NAME) return client.reply.nullArray();
-      // Proxies check the role themselves.
+      // A member's proxy gets the address without delay, because it verifies the role itself.
       if (isOwnPart(client)) return writeAddress(client);
       answerWhenReady<void>(
         client,
@@ -127,7 +127,7 @@ function changes({ context, config, group, events, announcer, external }: Comman
     announceIp: addressOf(settings.self, 'sentinel').host,
     announcePort: 0,
     sentinelUser: users.loginOf('sentinel').username,
-    // Clients must not learn a login of the members.
+    // The password is not shown, because clients must not learn the members' credentials.
     sentinelPass: '',
     denyScriptsReconfig: true,
   };
@@ -158,7 +158,7 @@ function changes({ context, config, group, events, announcer, external }: Comman
         (ready) => announcer.save(ready),
         (isSaved) => (isSaved ? client.reply.ok() : client.reply.error(SAVE_FAILED)),
       ),
-    // The members follow the list, so these two remove only external replicas.
+    // RESET and FORGET remove only external replicas, because the member list determines the members.
     reset: ({ reply }, request) => {
       const matches = matchesGlob(request.text(2), MASTER_NAME, false);
       if (matches) events.publish({ kind: 'master-reset', master: group.reference });
@@ -185,11 +185,11 @@ function answerWhetherDown(
   const [port, epoch] = [parseSafeInteger(portText), parseEpoch(epochText)];
   if (Number.isNaN(port) || epoch === null) return client.reply.error(NOT_AN_INTEGER);
   const isMaster = nameAt({ host, port }, 'server') === master.name;
-  // The servers elect, so the port votes for no sentinel.
+  // The port never votes for a sentinel, because the servers hold their own elections.
   writeAnswer(client, { down: isMaster && master.downSinceMs !== null, leader: null, epoch: NO_EPOCH });
 }
 
-/** The handler gets the words after the master's name. */
+/** Checks the master's name, and passes the arguments after it to the handler. */
 function withMaster(handler: (client: Client, words: string[]) => void): CommandHandler {
   return (client, request) =>
     request.text(2) === MASTER_NAME ? handler(client, request.texts(3)) : client.reply.error(NO_SUCH_MASTER);

@@ -1,4 +1,4 @@
-/** The parts of a member that its port for Sentinel clients uses. */
+/** The components of a member that its Sentinel port uses. */
 import type { HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
 import type { FileUsers } from '../access/file-users.js';
@@ -18,7 +18,7 @@ export interface PortContext extends PartContext {
   answeredAtMs(name: MemberName): number | null;
 }
 
-/** The caller closes the connection after its request. */
+/** Connects to a server as an internal user. The caller closes the connection after its request. */
 export function connectAs(
   { machine, users }: PortContext,
   user: User,

@@ -1,6 +1,6 @@
 /**
- * The errors by which a member that is cut off sends libraries on to the next sentinel. AUTH, SENTINEL MASTERS and SENTINEL FAILOVER
- * are never refused, because operators and `vedette status` need them when a group has lost its majority.
+ * The errors with which a partitioned member makes client libraries try the next sentinel. AUTH, SENTINEL MASTERS and SENTINEL FAILOVER are
+ * never refused, because operators and `vedette status` need them when a group has lost its majority.
  */
 import type { Command } from '../../engine/server/dispatch/command.js';
 

@@ -129,7 +129,8 @@ export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candi
               isMember: isWholeVoter(view),
               hasDiskProblem: server?.hasFailingDisk,
               historyTerm: { number: view.term, owner: (view.termOwner ?? NO_MEMBER) as MemberId },
-              // Reports are from different moments, and a master that hands over waits until its successor has all writes.
+              // In-sync replicas rank equally, because their reports are from different times, and a master that switches over waits until
+              // its successor has all writes.
               historyOffset: view.isInSync ? Number.MAX_SAFE_INTEGER : view.offset,
             },
     };
@@ -138,7 +139,7 @@ export function rankingOf(group: ShownGroup, acceptsLoss = false): Ranking<Candi
   return rankReplicas(candidates, { membersOnly: !acceptsLoss, ...limits });
 }
 
-/** Null without durable mode. */
+/** Whether a failover would be safe now, with remarks; null without durable mode. */
 export function safetyOf(group: ShownGroup): DurableOutlook | null {
   if (group.groupView.group.size.acknowledgements === 0) return null;
   const { ranked, refused } = rankingOf(group);

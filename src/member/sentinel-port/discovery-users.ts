@@ -31,7 +31,7 @@ const COMMANDS = [
   ...['setname', 'getname', 'setinfo', 'id', 'info'].map((name) => `client|${name}`),
   ...QUERIES.map((name) => `sentinel|${name}`),
 ];
-/** A selector, so that it conflicts with no rule that an operator adds by ACL SETUSER at this port. */
+/** The permissions are an ACL selector, so that they conflict with no rule that an operator adds with ACL SETUSER at this port. */
 const PERMISSIONS = `(&* ${COMMANDS.map((name) => `+${name}`).join(' ')})`;
 
 const CUT_OFF =
@@ -71,7 +71,7 @@ export class DiscoveryUsers {
     this.applyChanges(this.context.fileUsers.current(master));
     this.isCutOff = !groupView.hasMajority && openMasters(groupView).length === 0;
     if (!this.isCutOff) return;
-    // Subscribers send no command that could be refused.
+    // Subscribers are disconnected, because they send no command that could be refused.
     for (const client of [...this.server.clients.all()])
       if (client.subscriptions !== null && this.hasGroupUser(client)) client.close();
   }

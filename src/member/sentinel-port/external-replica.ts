@@ -1,6 +1,6 @@
 /**
- * One replica that belongs to no member: its state from INFO, and the order to follow a master.
- * It never gets a login of the group, because any user with the right to replicate can announce an address, and would learn it.
+ * A replica that belongs to no member: reads its state from INFO, and points it at a master. It is never sent the group's credentials,
+ * because any user with the permission to replicate can announce an address, and would learn them.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { KeptConnection } from '../../client/kept-connection.js';
@@ -16,21 +16,21 @@ import type { PortContext } from './context.js';
 export class ExternalReplica {
   readonly address: HostAndPort;
   readonly name: string;
-  /** The addresses under which it has followed the servers of members. They may differ from the members' names. */
+  /** The addresses under which the replica has followed each member's server. They may differ from the members' names. */
   readonly aliases: Map<MemberName, string>;
-  /** The first request has ended. */
+  /** Whether the first INFO request has completed or failed. */
   hasBeenProbed = false;
-  /** These three are null unless the last request was answered. The view is also null while the replica loads. */
+  /** The next three fields are null unless the last INFO request succeeded. `view` is also null while the replica is loading. */
   infoText: string | null = null;
   info: InfoReport | null = null;
   view: ServerView | null = null;
   heardAtMs: number;
-  /** The master to which it is connected, according to that master. */
+  /** The master that lists this replica as connected. */
   listedBy: MemberName | null = null;
   orderedAtMs = -Infinity;
   private hasCheckedAlias = false;
   private readonly connection: KeptConnection;
-  /** Null while a request is pending. */
+  /** The timer of the next INFO request; null while a request is pending. */
   private timer: Timer | null = null;
   private lastWarning = '';
   private isClosed = false;
@@ -53,7 +53,7 @@ export class ExternalReplica {
     this.probe();
   }
 
-  /** The address of its master; null if it has none, or does not answer. */
+  /** The address of the replica's master; null if it has none, or does not respond. */
   get source(): HostAndPort | null {
     const { masterHost: host = null, masterPort: port = null } = this.info ?? {};
     return host === null || port === null ? null : { host, port };
@@ -66,13 +66,13 @@ export class ExternalReplica {
     this.probeNow();
   }
 
-  /** Its clients stay connected, because it remains a replica. */
+  /** Points the replica at a master. Its clients stay connected, because it remains a replica. */
   follow({ host, port }: HostAndPort): void {
     const connection = this.connection.open();
     this.orderedAtMs = this.nowMs;
-    // After a failed connection the next INFO shows whether the order has to be repeated.
+    // A connection error is ignored, because the next INFO shows whether SLAVEOF has to be repeated.
     connection.ask(['SLAVEOF', host, String(port)], (_error, reply) => this.warnIfRefused(reply));
-    // Without a writable file it restarts with the former master, and is repointed again.
+    // If CONFIG REWRITE fails, the replica restarts with its former master, and is repointed again.
     connection.ask(['CONFIG', 'REWRITE'], () => this.probeNow(), COMMAND_TIMEOUT_MS);
   }
 
@@ -86,7 +86,7 @@ export class ExternalReplica {
     return this.context.machine.platform.clock.monotonicMs();
   }
 
-  /** Changes whenever the member has to react. */
+  /** A fingerprint of the replica's state, which changes whenever the member has to react. */
   private get state(): string {
     const { info, source, hasBeenProbed, hasCheckedAlias } = this;
     return [
@@ -125,19 +125,23 @@ export class ExternalReplica {
     this.view = readInfo(reply);
     if (this.info !== null) this.heardAtMs = nowMs;
     this.checkAlias();
-    // A partial resynchronization takes milliseconds and a full one minutes, so the period grows after an order.
+    // The polling period grows with the time since SLAVEOF, because a partial resynchronization takes milliseconds, and a full one minutes.
     const periodMs = Math.min(Math.max(nowMs - this.orderedAtMs, REPOINTED_PROBE_MS), HEARTBEAT_MS);
     this.timer = context.machine.platform.timers.after(periodMs, () => this.probe());
     if (this.state !== state) context.onChange();
   }
 
-  /** Only once for each connection to a master, because an operator may point it elsewhere before that master reports it. */
+  /**
+   * Learns the address under which the replica follows its master. This happens only once for each connection, because an operator may
+   * point the replica elsewhere before that master reports it.
+   */
   private checkAlias(): void {
     const { source, listedBy, info } = this;
     const isConnected = info?.masterLinkUp === true || info?.isSynchronising === true;
     if (listedBy === null || source === null || this.hasCheckedAlias || !isConnected) return;
     this.hasCheckedAlias = true;
-    // After a restart with an unchanged file it uses its first address again.
+    // An alias is not replaced by the member's own address, because the replica uses the alias again after a restart with an unchanged
+    // file.
     if (!this.aliases.has(listedBy) || nameAt(source, 'server') !== listedBy)
       this.aliases.set(listedBy, formatAddress(source));
   }

@@ -1,6 +1,6 @@
 /**
- * The replicas that belong to no member. The master reports those that are connected. Each port remembers them while they are
- * down or follow a former master, until an operator detaches them.
+ * Tracks the replicas that belong to no member. The master reports those that are connected. Each Sentinel port also remembers them while
+ * they are down or follow a former master, until an operator detaches them.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { GroupView } from '../decisions/group-view.js';
@@ -9,7 +9,7 @@ import type { KnownReplica } from '../model/report.js';
 import type { PortContext } from './context.js';
 import { ExternalReplica } from './external-replica.js';
 
-/** A replica in a container may get a new address at each start. */
+/** Limits the remembered replicas that are down, because a replica in a container may get a new address at each start. */
 const MOST_ABSENT_REPLICAS = 32;
 
 export class ExternalReplicas {
@@ -29,7 +29,7 @@ export class ExternalReplicas {
     return [...this.replicas.values()];
   }
 
-  /** For the member's file and report. */
+  /** The replicas in the form in which the member saves and reports them. */
   get known(): KnownReplica[] {
     return this.all.map(({ address, aliases }) => ({ aliases: [...aliases], ...address }));
   }
@@ -38,7 +38,7 @@ export class ExternalReplicas {
   memberFollowedBy({ source, aliases }: ExternalReplica): MemberName | undefined {
     if (source === null) return undefined;
     const address = formatAddress(source);
-    // A floating address has been the alias of several masters.
+    // The current master is checked first, because a floating address can be the alias of several masters.
     if (this.master !== null && !this.members.has(address) && aliases.get(this.master) === address)
       return this.master;
     return this.members.get(address) ?? [...aliases].find(([, alias]) => alias === address)?.[0];
@@ -46,7 +46,7 @@ export class ExternalReplicas {
 
   /** @param forgetAfterMs 0 for never */
   update(groupView: GroupView, master: MemberName, forgetAfterMs: number): void {
-    // This member may have been away when a replica was last connected.
+    // After a failover, adds the replicas that the peers know, because this member may have been down when a replica was last connected.
     if (master !== this.master)
       for (const known of groupView.others.flatMap(({ sentinel }) => sentinel?.externalReplicas ?? []))
         this.add(known);
@@ -65,7 +65,7 @@ export class ExternalReplicas {
     this.forgetAbsent(forgetAfterMs);
   }
 
-  /** Returns the number of matches. A replica that is connected to the master is found again. */
+  /** Forgets the matching replicas, and returns their number. A replica that is connected to the master is discovered again. */
   forget(matches: (address: HostAndPort) => boolean): number {
     const forgotten = this.all.filter(({ address }) => matches(address));
     for (const replica of forgotten) this.remove(replica);
@@ -77,7 +77,10 @@ export class ExternalReplicas {
     for (const replica of this.all) replica.close();
   }
 
-  /** It has become a master or follows a foreign one, as after a migration. Repointing it would destroy its data. */
+  /**
+   * Whether the replica has become a master, or follows a server outside the group, as after a migration. Repointing it would destroy its
+   * data.
+   */
   private isDetached(replica: ExternalReplica): boolean {
     return replica.listedBy === null && replica.info !== null && this.memberFollowedBy(replica) === undefined;
   }

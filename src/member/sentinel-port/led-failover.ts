@@ -1,4 +1,7 @@
-/** The events of a leading sentinel, which the member of an election's winner publishes. They end when all reachable replicas follow. */
+/**
+ * Publishes the events that the leader among sentinels would publish during a failover. The member whose server has won the election does
+ * this, until all reachable replicas follow the new master.
+ */
 import type { Epoch } from '../../failover/epoch.js';
 import type { LeaderStage, ReconfigurationStage } from '../../failover/events.js';
 import type { NodeId, PeerReference } from '../../failover/identity.js';
@@ -24,7 +27,7 @@ export class LedFailover {
     readonly beganMs: number,
   ) {}
 
-  /** The servers elect and promote in one step. */
+  /** Publishes all events up to the promotion together, because the servers elect and promote in one step. */
   publishPromotion(peer: PeerReference, leader: NodeId, epoch: Epoch): void {
     const { events, master } = this;
     const enter = (stage: LeaderStage): void =>

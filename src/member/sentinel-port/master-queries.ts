@@ -1,12 +1,12 @@
 /**
- * Delays the replies to GET-MASTER-ADDR-BY-NAME during a switchover. The former master has just disconnected its clients, and they
- * would return to it.
+ * Delays the replies to GET-MASTER-ADDR-BY-NAME during a switchover, because the former master has just disconnected its clients, and they
+ * would reconnect to it.
  */
 import type { Timer, Timers } from '../../base/platform/platform.js';
 import { ELECTION_MS } from '../times.js';
 import type { ShownGroup } from './shown-group.js';
 
-/** Some libraries give a sentinel only half a second. */
+/** The delay is short, because some client libraries give a sentinel only half a second. */
 const LONGEST_DELAY_MS = ELECTION_MS / 4;
 
 export class MasterQueries {

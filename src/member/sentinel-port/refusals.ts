@@ -1,4 +1,4 @@
-/** The settings that Sentinel clients cannot change at a member. Each refusal names the right way. Pure. */
+/** The settings that Sentinel clients cannot change at a member. Each refusal says what to do instead. Pure. */
 import { pairsIn } from '../../instance/administration/guards.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { ELECTION_MS } from '../times.js';
@@ -6,7 +6,10 @@ import { ELECTION_MS } from '../times.js';
 export const OWN_SENTINEL = 'The member configures its sentinel. See --members and --down-after.';
 const OWN_LOGIN = 'The members have logins of their own. To change them, use `vedette group rotate-secret`.';
 
-/** Only `rename-command` has two values, and it is refused before the later words count. */
+/**
+ * The advice for the first refused setting; null if all are allowed. The arguments can be read as pairs, because only `rename-command` has
+ * two values, and it is refused anyway.
+ */
 export function wayForSettings(words: readonly string[], quorum?: number): string | null {
   const ways = pairsIn(words).map(([name, value]) => wayForSetting(toLowerAscii(name), value, quorum));
   return ways.find((way) => way !== null) ?? null;
@@ -20,7 +23,7 @@ function wayForSetting(name: string, value: string, quorum: number | undefined):
         : 'The quorum is the majority of --members.';
     case 'down-after-milliseconds':
     case 'failover-timeout':
-      // With less time a busy master is taken for dead, or a hand-over that works is given up.
+      // With a shorter timeout a busy master is considered dead, or a working switchover is aborted.
       return Number(value) < ELECTION_MS / 2
         ? `Set ${name} to at least ${ELECTION_MS / 2}, or change --down-after.`
         : null;

@@ -9,7 +9,7 @@ import type { ExternalReplicas } from './external-replicas.js';
 import type { ShownGroup } from './shown-group.js';
 
 export class Repointer {
-  /** The master of each order that has not taken full effect yet. */
+  /** The target master of each replica whose SLAVEOF has not taken full effect yet. */
   private readonly orders = new WeakMap<ExternalReplica, MemberName>();
   private isProving = false;
   private isClosed = false;
@@ -20,7 +20,10 @@ export class Repointer {
     private readonly group: ShownGroup,
   ) {}
 
-  /** The master first proves that it leads. Otherwise the member of a replaced master could take replicas from the successor. */
+  /**
+   * Repoints replicas after a leadership check of the master. Without that check the member of a replaced master could take replicas away
+   * from its successor.
+   */
   update(): void {
     const { context, group } = this;
     const { name: master, address } = group.master;
@@ -52,7 +55,7 @@ export class Repointer {
       all
         .filter((each) => !orders.has(each) && each.listedBy !== master)
         .filter((each) => (replicas.memberFollowedBy(each) ?? master) !== master)
-        // A replica that refuses its order must not starve the others.
+        // The replica that was tried longest ago goes first, so that one that refuses SLAVEOF does not starve the others.
         .sort((a, b) => a.orderedAtMs - b.orderedAtMs || 0)
         .slice(0, Math.max(0, freeSlots))
     );

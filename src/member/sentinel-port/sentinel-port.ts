@@ -1,4 +1,4 @@
-/** A member's port for Sentinel clients. It repeats what the servers have decided, and repoints external replicas. */
+/** A member's port for Sentinel clients. It presents the results of the servers' elections, and repoints external replicas. */
 import { isOwnPart, refusalOf } from '../../instance/administration/guards.js';
 import { formatAddress } from '../../client/address.js';
 import { loadConfig } from '../../base/config/config-file.js';
@@ -40,9 +40,9 @@ import { ShownGroup, type Instance, type Vote } from './shown-group.js';
 const ID_LENGTH = 40;
 
 export class SentinelPort {
-  /** Those of SENTINEL SET. */
+  /** The settings that SENTINEL SET changes. */
   readonly settings: MasterSettings;
-  /** By its member, or by SHUTDOWN. */
+  /** Whether the port was closed, by its member or by SHUTDOWN. */
   isClosed = false;
   private readonly server: Server;
   private readonly group: ShownGroup;
@@ -150,7 +150,7 @@ export class SentinelPort {
     }
   }
 
-  /** Clients that go by the version ask this port before a server. */
+  /** Applies `reported-redis-version`, because clients that depend on the version query this port before any server. */
   keepVersion(version: string = REDIS_VERSION): void {
     const { config } = this.server;
     if (config.values['reported-redis-version'] !== version) config.assign('reported-redis-version', version);
@@ -167,7 +167,9 @@ export class SentinelPort {
     this.server.close();
   }
 
-  /** Clients tell sentinels apart by their ids, so a member that has not told its own needs one too. */
+  /**
+   * A member's sentinel id. One is derived from its name if it has not reported any, because clients distinguish sentinels by their ids.
+   */
   private idOf(name: MemberName): string {
     return (
       this.group.groupView.reportOf(name)?.sentinel?.id ??
@@ -177,7 +179,7 @@ export class SentinelPort {
 
   private createEvents(): SentinelEventPublisher {
     const { context, announcer, server } = this;
-    // The member's log tells of the group in its own words. SENTINEL CONFIG SET loglevel adds these lines.
+    // Sentinel events are logged only after SENTINEL CONFIG SET loglevel, because the member logs the group's events itself.
     const write = (text: string, fields?: LogFields): void => {
       if (!['warning', 'nothing'].includes(server.config.values.loglevel)) context.log.notice(text, fields);
     };

@@ -1,4 +1,4 @@
-/** The subcommands of SENTINEL for which a member has to ask servers: FAILOVER, CKFAILOVER and INFO-CACHE. */
+/** The SENTINEL subcommands for which a member has to query servers: FAILOVER, CKFAILOVER and INFO-CACHE. */
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { wrongArgumentCount } from '../../engine/commands/error-texts.js';
@@ -17,7 +17,7 @@ import { rankingOf } from './descriptions.js';
 import type { ExternalReplicas } from './external-replicas.js';
 import type { ShownGroup } from './shown-group.js';
 
-/** The refusals of a master that is handing over, or has just done so. */
+/** The errors of a master that is switching over, or has just done so. */
 const HANDING_OVER = /^ERR FAILOVER (already in progress|is not valid when server is a replica)/;
 
 type Answered = (problem: string | null, reply: Reply) => void;
@@ -29,7 +29,7 @@ export class ServerRequests {
     private readonly external: ExternalReplicas,
   ) {}
 
-  /** A master that leads hands over. Otherwise the best replica campaigns. */
+  /** SENTINEL FAILOVER. A working master switches over; otherwise the best replica starts an election. */
   failOver(client: Client, words: readonly string[]): void {
     const { group, context } = this;
     const { reply } = client;
@@ -71,7 +71,7 @@ export class ServerRequests {
     return [fileTrial(context.machine.platform, context.folder.configPath('sentinel')), ...replicas];
   }
 
-  /** The member keeps no INFO of the members' servers, so each one is new. */
+  /** SENTINEL INFO-CACHE. The member caches no INFO of the members' servers, so it fetches each one now. */
   writeInfos(client: Client, masterNames: readonly string[]): void {
     const { reply } = client;
     const names = masterNames.filter((name) => name === MASTER_NAME);

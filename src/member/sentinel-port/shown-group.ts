@@ -1,4 +1,4 @@
-/** The group in the terms of Sentinel: instances with their flags, and an event for each change. It only shows, and decides nothing. */
+/** Presents the group in Sentinel's terms: instances with their flags, and an event for each change. It makes no decisions. */
 import { formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import { toEpoch } from '../../failover/epoch.js';
 import { toNodeId, type PeerReference } from '../../failover/identity.js';
@@ -15,7 +15,10 @@ import type { ExternalReplica } from './external-replica.js';
 import type { ExternalReplicas } from './external-replicas.js';
 import { LedFailover } from './led-failover.js';
 
-/** A leading sentinel publishes `+switch-master` after `+failover-end`. A slow replica must not delay subscribers for longer. */
+/**
+ * The maximum delay of `+switch-master`. The leader among sentinels publishes it after `+failover-end`, but a slow replica must not keep
+ * subscribers waiting for longer.
+ */
 const LONGEST_SWITCH_DELAY_MS = 100;
 
 /** The latest vote of the member's server or witness. */
@@ -28,10 +31,10 @@ export interface ShownInstance {
   readonly address: HostAndPort;
   readonly kind: PartKind;
   id: string;
-  /** The last view of a server, which stays while it is away. */
+  /** The last view of a server. It is kept while the server is unreachable. */
   view: ServerView | null;
   roleSinceMs: number;
-  /** The time of the last answer. */
+  /** The time of the instance's last response. */
   heardAtMs: number;
   silentSinceMs: number | null;
   downSinceMs: number | null;
@@ -58,7 +61,7 @@ export class ShownGroup {
   readonly servers = new Map<MemberName, Instance>();
   readonly sentinels = new Map<MemberName, Instance>();
   master: Instance;
-  /** Since when most members have lost the master. */
+  /** Since when the master has been objectively down (`o_down`), because a majority has lost it. */
   confirmedSinceMs: number | null = null;
   /** The epoch of the latest election, which may have no winner yet. */
   currentEpoch: number;
@@ -88,7 +91,7 @@ export class ShownGroup {
     return [...this.servers.values()].filter((each) => each !== this.master);
   }
 
-  /** These also include the replicas that belong to no member. */
+  /** The members' replicas, plus the replicas that belong to no member. */
   get allReplicas(): ShownInstance[] {
     return [...this.replicas, ...this.external.values()];
   }
@@ -97,7 +100,9 @@ export class ShownGroup {
     return this.referenceOf(this.master);
   }
 
-  /** With `--refuse-when-cut-off`: this member knows no working master, and the members that it does not reach may have elected one. */
+  /**
+   * With `--refuse-when-cut-off`: whether this member knows no working master, while the members that it cannot reach may have elected one.
+   */
   get isCutOff(): boolean {
     const { groupView, shard } = this;
     if (!this.parts.refusesWhenCutOff || groupView.hasMajority || groupView.list.names.length <= 2)
@@ -141,7 +146,7 @@ export class ShownGroup {
     this.noteAnswers();
     const agreeing =
       1 + others.filter(({ sentinel }) => sentinel?.servers.includes(announcement.master) === false).length;
-    // A candidate asks for promises only when enough voters have lost the master.
+    // A vote in a later term also implies `o_down`, because a candidate requests promises only when enough voters have lost the master.
     if (agreeing >= this.settings.quorum || vote.term > (announcement.term ?? Infinity)) this.confirm();
     this.publishVote(vote, announcement);
     this.updateExternal();
@@ -163,7 +168,7 @@ export class ShownGroup {
     pendingSwitch?.publish();
   }
 
-  /** An answer without news causes no update, so a description calls this too. */
+  /** Updates the instances' response times. It is also called before each description, because an unchanged response triggers no update. */
   noteAnswers(): void {
     for (const instance of [...this.servers.values(), ...this.sentinels.values()])
       if (instance.silentSinceMs === null)
@@ -321,7 +326,10 @@ export class ShownGroup {
     this.parts.events.publishFailover({ kind: 'epoch-advanced' });
   }
 
-  /** Publishes a vote for another member to replace the master of this announcement. A candidate publishes its own when it wins. */
+  /**
+   * Publishes this member's vote for another member to replace the announced master. A candidate publishes its vote for itself when it
+   * wins.
+   */
   private publishVote(
     { term, candidate }: Vote,
     { master, epoch, term: masterTerm = Infinity }: Announcement,

@@ -1,4 +1,7 @@
-/** Tells this member's server which other servers are busy and which calls are quarantined, and interrupts its overdue script. */
+/**
+ * Notifies this member's server of which other servers are busy and which commands are quarantined, and kills its script after the busy
+ * timeout.
+ */
 import {
   MEMBER_COMMAND,
   type BusyNotice,
@@ -10,12 +13,12 @@ import type { MemberSettings } from '../model/settings.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { RECONCILE_RETRY_MS } from '../times.js';
 
-/** A heartbeat is up to one reconciliation old. No more than this share of a short timeout is deducted for that. */
+/** A relayed busy heartbeat is up to one reconciliation old. At most this share of a short `--down-after` is deducted for that age. */
 const MAX_AGE_SHARE = 0.1;
 
 export class BusyRelay {
   private heartbeats = new Map<string, number | undefined>();
-  /** One notice at a time, so that outdated ones do not pile up at a server that is busy itself. */
+  /** Only one notice is in flight at a time, so that outdated ones do not pile up at a server that is busy itself. */
   private isSending = false;
   private hasSentLimits = false;
   private hasInterrupted = false;
@@ -31,7 +34,7 @@ export class BusyRelay {
       if (busyHeartbeat === undefined) continue;
       const name = serverName(member, shard?.number);
       this.heartbeats.set(name, busyHeartbeat);
-      // A server without a view is loading its log, and nobody should wait for that.
+      // A server without a view is loading its AOF, and the other servers should not wait for that.
       if (view === null || busyHeartbeat === former.get(name)) continue;
       peers.push(name);
       if (view.node !== null) peers.push(view.node.id);
@@ -54,7 +57,7 @@ export class BusyRelay {
     if (this.hasSentLimits) server.ensure('limits', [MEMBER_COMMAND, 'LIMITS', JSON.stringify(limits)]);
   }
 
-  /** The server refuses this if the script has written. */
+  /** Kills an overdue script or function. The server refuses if the script has written. */
   interruptIf(isOverdue: boolean, server: ServerProcess): void {
     if (isOverdue && !this.hasInterrupted)
       server.order(['SCRIPT', 'KILL'], (problem) => {

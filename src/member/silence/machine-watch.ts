@@ -1,8 +1,8 @@
 /**
- * Listens to the heartbeat of one member. When the heartbeat is late, it asks that member's server on another connection, which no lost packet
- * holds up. The machine is silent if neither is heard within the limit.
+ * Monitors the machine heartbeat of one member. When the heartbeat is late, it pings that member's server on another connection, which no
+ * lost packet holds up. The machine is *silent* if neither responds within the limit.
  *
- * The watch ends with its connection, or after `--down-after` without a heartbeat. The servers notice both by themselves.
+ * The watch ends when its connection closes, or after `--down-after` without a heartbeat. The servers detect both cases by themselves.
  */
 import type { KeptConnection } from '../../client/kept-connection.js';
 import { ReplyError } from '../../client/reply.js';
@@ -73,7 +73,10 @@ export class MachineWatch implements HeartbeatListener {
     return this.heartbeatAtMs + this.context.downAfterMs;
   }
 
-  /** This process has not run in time. The other machine may have stood still with it, or its packets may still be on their way. */
+  /**
+   * Whether the local process was paused beyond its deadline. The watched machine may have been paused with it, or its packets may still be
+   * on their way.
+   */
   private get wasPaused(): boolean {
     return this.nowMs > this.dueMs + MACHINE_HEARTBEAT_MS;
   }

@@ -1,6 +1,6 @@
 /**
- * Watches the machine of this member's master, and tells the member's server or witness while it is silent.
- * Beside a witness each write waits for the only replica, so the master's member watches that machine in the same way.
+ * Watches the machine of this member's master, and notifies the local server or witness while that machine is silent. In a group with a
+ * witness each write waits for the only replica, so the master's member watches the replica's machine in the same way.
  */
 import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
 import { formatAddress } from '../../client/address.js';
@@ -20,7 +20,9 @@ interface MasterWatchContext extends Pick<MachineWatchContext, 'machine' | 'peer
 
 export class MasterWatch {
   private readonly limit: SilenceLimit;
-  /** A replaced master stays here while it is silent, because its return shows that the limit was too short. */
+  /**
+   * The watches by member. A replaced master stays watched while it is silent, because its return would show that the limit was too short.
+   */
   private readonly watches = new Map<MemberName, MachineWatch>();
   private hasToldServer = false;
   private watched: MemberName | null = null;
@@ -51,7 +53,10 @@ export class MasterWatch {
     for (const watch of this.watches.values()) watch.close();
   }
 
-  /** The silences of a master with a bad link say nothing about a sound successor. */
+  /**
+   * Resets the learned silence limit after a master with a bad link was replaced, because its silences say nothing about a healthy
+   * successor.
+   */
   private discountBadLink({ links }: LocalView, needed: MemberName): void {
     if (needed !== this.watched) [this.formerlyWatched, this.watched] = [this.watched, needed];
     const former = this.formerlyWatched;
@@ -87,7 +92,9 @@ export class MasterWatch {
   }
 }
 
-/** Null if this member has no master, or if too few voters are left to replace it. */
+/**
+ * The member whose machine to watch as the master's; null if this member has no master, or if too few voters would be left to replace it.
+ */
 function masterOf(
   { own, groupView: { list, servers } }: LocalView,
   { server, witness }: Controller,
@@ -99,7 +106,7 @@ function masterOf(
   return servers.find(({ view }) => view?.node?.id === masterId)?.name ?? null;
 }
 
-/** Null unless a witness can let this member's server go on without that replica. */
+/** The local master's only replica; null unless a witness can let the master continue without that replica. */
 function onlyReplicaOf({ groupView }: LocalView, { server }: Controller): MemberName | null {
   const { list } = groupView;
   if (!list.witnesses.some((name) => groupView.reportOf(name) !== undefined)) return null;

@@ -1,9 +1,12 @@
-/** For how long the master's machine may be silent. The limit follows the round trip, and the silences that have ended. Pure. */
+/**
+ * The adaptive timeout for which the master's machine may be silent. It grows with the round trip, and with earlier silences that ended
+ * without a failure. Pure.
+ */
 import { LEAST_SILENCE_MS, SILENCE_HALF_LIFE_MS, SILENCE_MEMORY_MS } from '../times.js';
 
-/** The question to a late machine needs the handshakes of TCP and TLS, and its answer. */
+/** A probe of a late machine takes three round trips: the TCP and TLS handshakes, and the request itself. */
 const ROUND_TRIPS = 3;
-/** One slow answer tells of a busy member and not of the network, so the quickest of so many counts. */
+/** The fastest of this many round trips is used, because one slow response indicates a busy member, and not a slow network. */
 const KEPT_ROUND_TRIPS = 8;
 /** The next silence may be longer than the last one by this factor. */
 const HEADROOM = 1.5;
@@ -14,20 +17,23 @@ export class SilenceLimit {
 
   constructor(private readonly longestMs: number) {}
 
-  /** In steps of 10 ms, so that the member's report rarely changes. */
+  /** The current limit, in steps of 10 ms, so that the member's report rarely changes. */
   at(nowMs: number): number {
     const roundTripMs = this.roundTripsMs.toSorted((a, b) => a - b).at(0) ?? 0;
     const limitMs = Math.max(LEAST_SILENCE_MS + ROUND_TRIPS * roundTripMs, this.learnedMs(nowMs));
     return Math.min(this.longestMs, 10 * Math.floor(limitMs / 10));
   }
 
-  /** The same measurement may be given several times. */
+  /** Records a round trip. The same measurement may be passed several times. */
   noteRoundTrip(ms: number): void {
     if (ms !== this.roundTripsMs.at(-1))
       this.roundTripsMs = [...this.roundTripsMs, ms].slice(-KEPT_ROUND_TRIPS);
   }
 
-  /** A machine was heard again after this time. A silence of half the learned limit shows that this limit is still needed. */
+  /**
+   * Records that a machine responded again after being silent for this long. A silence of at least half the learned limit shows that this
+   * limit is still needed.
+   */
   noteSilence(nowMs: number, silentMs: number): void {
     const learnedMs = this.learnedMs(nowMs);
     if (2 * silentMs >= learnedMs)
@@ -38,7 +44,7 @@ export class SilenceLimit {
     this.learned = { ms: 0, atMs: 0 };
   }
 
-  /** It holds for a time, and then halves each minute. */
+  /** The learned limit. It holds for a while, and then halves every minute. */
   private learnedMs(nowMs: number): number {
     const { ms, atMs } = this.learned;
     return ms / 2 ** (Math.max(0, nowMs - atMs - SILENCE_MEMORY_MS) / SILENCE_HALF_LIFE_MS);

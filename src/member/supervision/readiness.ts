@@ -1,4 +1,7 @@
-/** Whether one server and its parts are ready. It becomes ready only when all is well, and stays ready through a failover. */
+/**
+ * Decides whether one server and its components are ready. It becomes ready only when it is fully healthy, and stays ready through a
+ * failover.
+ */
 import type { LocalView } from '../decisions/local-view.js';
 import type { Condition } from '../controllers/controller.js';
 import { ConditionTimer } from '../model/condition-timer.js';
@@ -31,7 +34,8 @@ export class Readiness {
     const { groupView, own } = local;
     const { downAfterMs, list } = this.settings;
     const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
-    // No failover helps a member without a majority. One of two members has none whenever the other restarts.
+    // A member without a majority becomes unready sooner, because no failover would help it. A group of two is exempt, because it loses its
+    // majority whenever one member restarts.
     const isInMinority = !works && !groupView.hasMajority && list.names.length > 2;
     const isCutOff = this.conditions.hasHeld(
       'cut off',

@@ -1,4 +1,25 @@
-/** The servers of a member, and the proxy in front of them. A subclass decides which servers there are. */
+/**
+ * The servers of a member, and the proxy in front of them.
+ *
+ * A member runs in one of three modes: with one server (or a witness) of a plain group, with one node of a `--cluster`, or with a server
+ * for each of its `--shards`. In all of them a server may crash, hang or lose its files at any time, and the member must bring it back with
+ * the right role and settings.
+ *
+ * Nothing here chooses a master, because the servers elect by themselves. Each reconciliation compares a server with the group view, starts
+ * it if that is safe, and sends the commands that it has not accepted yet. So any step can be repeated or interrupted.
+ *
+ * The work has three levels:
+ *
+ * - A subclass of {@link Servers} decides which servers exist: single-server.ts has exactly one, and shard-servers.ts follows the committed
+ *   layout.
+ * - A `Supervisor` (supervisor.ts) has what each server needs in every mode: stall detection, repair, fitness, readiness, and the exchange
+ *   of users and settings.
+ * - Its `Controller` (controllers/) starts and configures the process: group-controller.ts in a plain group, and cluster-controller.ts for
+ *   a node, whose `NodePlacement` covers the differences between `--cluster` and `--shards`.
+ *
+ * `Member` calls `start` on admission, then `watch` and `reconcile` in each reconciliation, and `stop` when it shuts down or loses its
+ * admission.
+ */
 import type { Proxy } from '../../proxy/proxy.js';
 import { formatAddress } from '../../client/address.js';
 import { membersIn } from '../access/secret-controller.js';
@@ -18,17 +39,17 @@ import type { Supervisor, SupervisorContext } from './supervisor.js';
 
 export interface ServersContext extends Omit<SupervisorContext, 'proxy' | 'usedCores'> {
   readonly schedule: Schedule;
-  /** That of the member's own directory. */
+  /** The repair of the member's data directory, as opposed to that of a shard's directory. */
   readonly repair: Repair;
 }
 
 export type ServersReport = Pick<Report, 'servers' | 'sentinel' | 'onlyJob'>;
 
 export abstract class Servers {
-  /** From the member's admission until its parts have ended. */
+  /** True from the member's admission until its components have stopped. */
   haveBegun = false;
   isReady = false;
-  /** Null for a witness. */
+  /** The member's proxy; null for a witness. */
   proxy: Proxy | null = null;
   /** The keyring whose passwords the servers have. */
   appliedKeyring: Keyring | null = null;
@@ -50,7 +71,7 @@ export abstract class Servers {
 
   abstract get supervisors(): readonly Supervisor[];
 
-  /** @param isRunning the member has neither retired nor begun to stop */
+  /** @param isRunning the member has neither retired nor started to shut down */
   abstract describe(isRunning: boolean): ServersReport;
 
   /** Runs the supervisors. @throws the system's error */
@@ -61,7 +82,7 @@ export abstract class Servers {
     const { machine, settings, users, log, onChange, onFailure } = this.context;
     this.haveBegun = true;
     if (settings.list.witnesses.includes(settings.self)) return;
-    // With `--cluster` most clients use the nodes, so a port that is taken does not stop the member.
+    // With `--cluster` most clients connect to the nodes directly, so a proxy port that is in use does not stop the member.
     const warn = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
     this.proxy = startGroupProxy(
       machine,
@@ -73,7 +94,7 @@ export abstract class Servers {
     this.proxy.onRouteChange = onChange;
   }
 
-  /** A text that changes with the writes and votes of the servers; null unless one does its share. */
+  /** A text that changes with each write and vote of the servers; null unless at least one server is doing its job. */
   get activity(): string | null {
     if (!this.work('some')) return null;
     const parts = this.supervisors.map(({ server, controller }) => {
@@ -84,7 +105,7 @@ export abstract class Servers {
     return parts.join();
   }
 
-  /** Whether some of the servers do their share, or all. */
+  /** Whether some, or all, of the servers are doing their job in the group. */
   work(which: 'some' | 'every'): boolean {
     return this.supervisors[which](({ condition }) => condition?.works === true);
   }
@@ -97,7 +118,10 @@ export abstract class Servers {
     });
   }
 
-  /** Notices slow and stuck servers, and tells the proxy. @param groupView null before the member has a group */
+  /**
+   * Detects slow and stuck servers, and notifies the proxy.
+   * @param groupView null before the member has a group
+   */
   watch(own: Report, groupView: GroupView | null): void {
     const all = [...(groupView?.servers ?? own.servers)];
     for (const supervisor of this.supervisors) {
@@ -121,7 +145,7 @@ export abstract class Servers {
     return layout === null ? notes : [...notes, ...layoutNotes(groupView, layout)];
   }
 
-  /** The proxy ends after the servers, so that its commands in flight reach the next masters. */
+  /** Stops the servers, and then the proxy, so that its commands in flight reach the next masters. */
   stop(callback: () => void): void {
     const { proxy } = this;
     const supervisors = this.allSupervisors;
@@ -141,7 +165,7 @@ export abstract class Servers {
     onStopped();
   }
 
-  /** After a stop, allows another {@link begin}. */
+  /** After a stop, allows another {@link start}. */
   reset(): void {
     this.haveBegun = false;
     this.proxy = null;
@@ -152,12 +176,15 @@ export abstract class Servers {
     for (const supervisor of this.allSupervisors) supervisor.close();
   }
 
-  /** Also those whose servers the layout no longer has. */
+  /** The supervisors, including those whose servers the layout no longer has. */
   protected get allSupervisors(): readonly Supervisor[] {
     return this.supervisors;
   }
 
-  /** A replica's link outlasts its password. */
+  /**
+   * Records that the servers have the current passwords. After a rotation it disconnects the replicas of former members, because an
+   * established link survives a password change.
+   */
   private noteLogins(groupView: GroupView): void {
     const former = this.appliedKeyring;
     const { keyring } = this.context.folder;

@@ -17,7 +17,10 @@ import { Repair } from '../repair/repair.js';
 import { ELECTION_MS, FAILBACK_DELAY_MS, FAILOVER_MARGIN_MS, RETRY_MS } from '../times.js';
 import { Supervisor, type SupervisorContext } from './supervisor.js';
 
-/** `copy`: receiving a shard for the first time. `snapshot`: serving a full resynchronization. */
+/**
+ * The work for which a machine's servers take turns. `copy`: receiving a shard for the first time. `snapshot`: serving a full
+ * resynchronization.
+ */
 export const HEAVY_WORK = ['copy', 'snapshot', 'rewrite'] as const;
 type HeavyWork = (typeof HEAVY_WORK)[number];
 
@@ -51,7 +54,7 @@ export class ShardServer implements NodePlacement {
         logOf: (part) => machine.logOf(part, name),
         startProcess: (kind, path, onExit) => machine.startProcess(kind, path, onExit, shard),
       },
-      // The member goes on for its other shards, and keeps restarting this server.
+      // A server that keeps exiting does not stop the member, which continues for its other shards, and keeps restarting this server.
       onFailure: ({ message }) => {
         this.failure = {
           title: 'A server keeps exiting',
@@ -71,7 +74,7 @@ export class ShardServer implements NodePlacement {
     );
   }
 
-  /** The server waits for its first copy of the shard, or is receiving a full one. */
+  /** Whether the server waits for its first synchronization with the shard, or is receiving a full resynchronization. */
   private get needsCopyTurn(): boolean {
     const { server } = this.supervisor;
     const isRecent = this.member.schedule.monotonicMs() - this.askedToCopyAtMs < RETRY_MS;
@@ -94,7 +97,7 @@ export class ShardServer implements NodePlacement {
     folder.save({ shards, isFounding: false }, () => undefined);
   }
 
-  /** A master that lacks replicas takes no writes, so its shard does not wait. */
+  /** A shard that has no slots, or accepts no writes for lack of replicas, does not wait for the machine's turn. */
   mayCopy({ slotCount, isWritable }: ShardView): boolean {
     this.askedToCopyAtMs = this.member.schedule.monotonicMs();
     return this.turns.includes('copy') || slotCount === 0 || !isWritable;
@@ -124,11 +127,11 @@ export class ShardServer implements NodePlacement {
     if (supervisor.controller === null) {
       context.machine.platform.disk.makeDirectorySync(join(settings.directory, MEMBER_DIRECTORY));
       supervisor.controller = new ClusterController(context, this);
-      // The view does not have the controller's report yet.
+      // Reconciles again first, because the group view does not have the new controller's report yet.
       return context.onChange();
     }
     supervisor.server?.ensure('memory', memoryCommand);
-    // The removal of its files needs the present number of keys.
+    // Refreshes the view of a draining shard, because deleting its files requires the current number of keys.
     if (isDraining === true) supervisor.server?.renewView();
     const permission = (work: HeavyWork): string => (this.turns.includes(work) ? 'allow' : 'defer');
     supervisor.server?.ensure('rewrites', [MEMBER_COMMAND, 'REWRITES', permission('rewrite')]);
@@ -144,7 +147,10 @@ export class ShardServer implements NodePlacement {
     return { ...this.supervisor.describe(isRunning).server, trouble: this.trouble };
   }
 
-  /** The notes as the member's log and report have them. A weakness or a bad link is the machine's, and appears once. */
+  /**
+   * The server's conditions as the member logs and reports them, prefixed with the shard's name. A weakness or a bad link concerns the
+   * whole machine, so it has no prefix, and appears once.
+   */
   get memberNotes(): Note[] {
     const { trouble, supervisor } = this;
     const shard = shardName(this.shard);
@@ -156,7 +162,7 @@ export class ShardServer implements NodePlacement {
     );
   }
 
-  /** Sets the budget of the next start, and returns the command for a running server. */
+  /** Sets the memory budget for the server's next start, and returns the command that applies it to a running server. */
   private followBudget({ own: { memory }, group }: GroupView, divisor: number): string[] {
     const command = ['CONFIG', 'SET', 'memory-limit-divisor', String(divisor)];
     if (memory?.totalBytes === undefined || shardedLayoutOf(group)?.budgetsFollowLayout !== true)
@@ -165,7 +171,7 @@ export class ShardServer implements NodePlacement {
     const { dataBytes, bufferBytes } = memoryBudget(memory.totalBytes, divisor);
     settings.bufferBytes = bufferBytes;
     if (settings.isBudgetGiven === true) return command;
-    // This command could overtake a CONFIG SET of the group, so it is sent only if the default changes while the server runs.
+    // `maxmemory` is sent only if the default changes while the server runs, because this command could overtake a group-wide CONFIG SET.
     const hasChanged = memory.source === 'default' && dataBytes !== settings.memoryBudgetBytes;
     this.setsBudget = this.supervisor.server?.isRunning === true && (this.setsBudget || hasChanged);
     settings.memoryBudgetBytes = dataBytes;

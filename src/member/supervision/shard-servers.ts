@@ -129,8 +129,9 @@ export class ShardServers extends Servers {
   }
 
   /**
-   * A rollout must wait for all servers of a member. But one shard that is down must not take every member out of a load balancer,
-   * and a member serves clients through its proxy while some of its own servers do not work.
+   * A member becomes ready only when all its servers are, because a rollout must wait for them. A shard that is down is exempt, because it
+   * must not take every member out of a load balancer. The member then stays ready while some of its servers fail, because its proxy still
+   * serves clients.
    */
   private judgeReadiness(groupView: GroupView, servers: readonly ShardServer[]): boolean {
     if (this.proxy === null || this.proxy.isRefusing || this.context.repair.hasFailingDisk) return false;
@@ -155,7 +156,11 @@ export class ShardServers extends Servers {
         this.servers.set(number, new ShardServer(this.shared, { number, since }));
   }
 
-  /** The state names a shard from before its directory is created until that is gone. @throws the system's error */
+  /**
+   * Adds and removes servers according to the layout. `member.json` lists a shard from before its directory is created until after it is
+   * gone.
+   * @throws the system's error
+   */
   private followLayout(groupView: GroupView, layout: ShardedLayout): void {
     const { folder, settings } = this.context;
     const { shards = [], formerName } = folder.state;
@@ -193,7 +198,8 @@ export class ShardServers extends Servers {
     const { machine, serverFiles, log, onChange } = supervisor.context;
     const view = supervisor.server?.view;
     const mayDelete = mayDeleteFiles(groupView, server.describe(true), view ? keyCountIn(view) : undefined);
-    // Deleting a large file synchronously would delay the machine's heartbeat. The removal of the directory reports a failure.
+    // The AOF files are deleted asynchronously, because deleting a large file synchronously would delay the machine heartbeat. Errors are
+    // reported later, by the removal of the directory.
     const paths = mayDelete ? serverFiles.logPaths() : [];
     const deleteNext = (): void => {
       const path = paths.pop();
@@ -209,7 +215,10 @@ export class ShardServers extends Servers {
     supervisor.stop(deleteNext);
   }
 
-  /** A directory that cannot be used stops only its own shard. The next reconciliation tries again. */
+  /**
+   * Turns a file system error into a condition, so that an unusable directory stops only its own shard. The next reconciliation tries
+   * again.
+   */
   private notesOf(work: () => Note[]): Note[] {
     try {
       return work();

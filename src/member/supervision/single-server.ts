@@ -1,4 +1,4 @@
-/** The one server of a group's member or of a `--cluster` member. It has the member's name and directory. */
+/** The only server of a member without `--shards`. It uses the member's name and data directory. */
 import { invariant } from '../../failover/durable/invariant.js';
 import { ClusterController } from '../controllers/cluster-controller.js';
 import { GroupController } from '../controllers/group-controller.js';

@@ -1,4 +1,7 @@
-/** All that a member has once for each server: its controller, its watches, its repair, its fitness and its access gate. */
+/**
+ * Everything that a member has once for each server: its controller, failure detectors, repair, fitness, and exchange of users and
+ * settings.
+ */
 import type { Administrator } from '../access/administrator.js';
 import type { Passwords } from '../access/passwords.js';
 import type { ServerAccess } from '../access/server-access.js';
@@ -34,7 +37,7 @@ export interface SupervisorContext extends Omit<
 }
 
 export class Supervisor {
-  /** Null while the member takes no part in its group. */
+  /** Null while the member does not participate in its group. */
   controller: Controller | null = null;
   /** The result of the last reconciliation. */
   condition: Condition | null = null;
@@ -60,7 +63,8 @@ export class Supervisor {
     this.context = {
       ...shared,
       serverWatch: this.serverWatch,
-      // ACL LIST shows hashes, and that of the password can be enough to join the group (model/users.ts).
+      // A server that is open to clients gets no password hashes, because ACL LIST shows them, and a hash can be enough to join the group
+      // (model/users.ts).
       configurationFacts: () => ({
         settings,
         users,
@@ -80,7 +84,7 @@ export class Supervisor {
     this.masterLog = new MasterLog(this.context);
   }
 
-  /** Only with `--shards`. */
+  /** The server's shard; undefined without `--shards`. */
   get shard(): ShardId | undefined {
     return this.context.settings.shard;
   }
@@ -94,7 +98,7 @@ export class Supervisor {
     return view ? usedBytesIn(view, this.minLimitBytes) : undefined;
   }
 
-  /** @param isRunning the member has neither retired nor begun to stop */
+  /** @param isRunning the member has neither retired nor started to shut down */
   describe(isRunning: boolean): { server: ServerReport } & Pick<Report, 'sentinel' | 'onlyJob'> {
     const { repair, serverWatch } = this;
     const { settings, serverFiles } = this.context;
@@ -135,7 +139,7 @@ export class Supervisor {
     this.fitness.heartbeat(isQuiet);
   }
 
-  /** Clients wait for this work, so it goes on during a stop. */
+  /** Tracks the master, and corrects the server's clock. This continues during a shutdown, because clients wait for it. */
   followMaster(local: LocalView): void {
     const { controller } = this;
     this.masterWatch?.reconcile(local, controller);
@@ -144,7 +148,7 @@ export class Supervisor {
   }
 
   /**
-   * Notices a slow or stuck server, and tells it of the others. Returns its updated record.
+   * Detects whether this server is slow or stuck, and notifies it of other busy servers. Returns its updated report.
    * @param local undefined before the member has a group
    * @param others all other servers
    */
@@ -179,7 +183,7 @@ export class Supervisor {
     });
   }
 
-  /** Ends the server. A master hands over first. */
+  /** Stops the server. A master switches over first. */
   stop(callback: () => void): void {
     this.readiness.isReady = false;
     this.condition = null;

@@ -3,14 +3,14 @@ export class Turn<Holder> {
   private queue: readonly Holder[] = [];
   private sinceMs = 0;
 
-  /** @param limitMs a holder whose work does not end goes to the back after this time */
+  /** @param limitMs a holder that has not finished after this time goes to the back of the queue */
   constructor(private readonly limitMs: number) {}
 
   get holder(): Holder | undefined {
     return this.queue.at(0);
   }
 
-  /** @param candidates all that wait for the turn or are using it */
+  /** @param candidates all servers that wait for the turn or hold it */
   update(candidates: readonly Holder[], nowMs: number): void {
     const { holder } = this;
     const queue = [...new Set([...this.queue, ...candidates])].filter((each) => candidates.includes(each));

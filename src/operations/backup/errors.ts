@@ -1,12 +1,12 @@
 /** The operating errors of backups. */
 
 /**
- * - `PLACE`: the storage refuses or cannot be reached.
- * - `MISSING`, `DAMAGED`: an object is absent, or differs from its checksum or its form.
- * - `FOREIGN`: an object or a place belongs to another archive or system.
+ * - `PLACE`: the backup location refuses or cannot be reached.
+ * - `MISSING`, `DAMAGED`: an object is absent, or does not match its checksum or its format.
+ * - `FOREIGN`: an object or a location belongs to another archive or deployment.
  * - `VERSION`: a later release has written the object.
- * - `NO_MOMENT`: the archive has no restorable moment at or before the time.
- * - `KEY`: a key for the encryption is invalid or missing.
+ * - `NO_MOMENT`: the archive has no restore point at or before the time.
+ * - `KEY`: an encryption key is invalid or missing.
  * - `SOURCE`: the servers cannot be read.
  */
 export type BackupErrorCode =

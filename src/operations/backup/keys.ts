@@ -1,4 +1,4 @@
-/** Reads the keys of age that the user has named. No message has a private key. */
+/** Reads the age encryption keys that the user has named. No error message contains a private key. */
 import type { Platform } from '../../base/platform/platform.js';
 import { CipherError, type StoragePlatform } from '../../base/platform/storage.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
@@ -8,7 +8,11 @@ import type { Place } from './place.js';
 const PUBLIC_KEY = /^age1([02-9ac-hj-np-z]{58}|pq1[02-9ac-hj-np-z]+)$/;
 const PRIVATE_KEY = /AGE-SECRET-KEY-/i;
 
-/** Checks only their form, and so loads no library. @param text keys or files of keys, with commas between them @throws BackupError */
+/**
+ * Parses public keys. It checks only their format, and so loads no library.
+ * @param text keys or key files, separated by commas
+ * @throws BackupError
+ */
 export function publicKeysIn(platform: Platform, text: string): string[] {
   const check = (key: string, name: string): string => {
     if (PRIVATE_KEY.test(key))

@@ -1,9 +1,10 @@
 /**
- * A location belongs to one deployment at a time: a group with its dataset id, or servers that continue the last backup's history.
+ * A backup location belongs to one deployment at a time: a group with its dataset id, or servers that continue the last backup's history.
  * The manifests of one deployment have the same `system`.
  *
- * Another source may be its successor after a loss, and is accepted, because retention spares what it lacks. It is refused if the
- * owner still runs, and for good if it is a clone or has run beside the owner. Only the operator's consent overrides the latter.
+ * Another source may be its successor after a data loss, and is accepted, because retention keeps the backups of what it lacks. It is
+ * refused if the owner still runs, and permanently if it is a clone or has run alongside the owner. Only the operator's consent overrides
+ * the latter.
  */
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import { delay } from '../../base/platform/delay.js';
@@ -25,7 +26,7 @@ import { isNode, readServer, type ServerState } from './taking/server-state.js';
 import { Servers } from './taking/servers.js';
 import { identityOf } from './taking/source-identity.js';
 
-/** A follower that runs stores a segment within this time. */
+/** A running follower stores a segment at least this often. */
 const FOLLOWER_PAUSE_MS = 6000;
 const PROBE_LIMIT_MS = 3000;
 const LOOPBACK = /^(localhost|127\..*|::1|0\.0\.0\.0)$/;
@@ -47,7 +48,7 @@ export interface Claim {
 
 type Trace = Pick<Stage, 'lastMs' | 'last' | 'manifest' | 'masters'>;
 
-/** What a manifest tells of its source. */
+/** The `origin` that a manifest records about its source. */
 export function originOf(
   masters: Masters,
   states: readonly ServerState[],
@@ -69,8 +70,9 @@ export function originOf(
 }
 
 /**
- * @param follows the source is followed. Only then may it be a replica that was promoted while its master runs on.
- * @throws BackupError `FOREIGN` if another deployment has the location, `KEY` if plain data would come into an encrypted one
+ * Claims a backup location for a source.
+ * @param follows the source is backed up continuously. Only then may it be a replica that was promoted while its master keeps running.
+ * @throws BackupError `FOREIGN` if another deployment owns the location, `KEY` if unencrypted data would go into an encrypted one
  */
 export async function claimPlace(
   claimant: Claimant,
@@ -115,7 +117,7 @@ export async function claimPlace(
   const isAtFormerAddress = traces.some(({ manifest }) =>
     manifest.origin?.addresses.some((address) => addresses.includes(address)),
   );
-  // Without a label a copy looks like a promoted replica, until its original shows up.
+  // Without a dataset label a clone looks like a promoted replica, until its original shows up.
   const mayBeFailover = isAtFormerAddress && (follows || masters.description.kind !== 'server');
   const mayBeCopy = own !== undefined && isSameGroup(identity, own.last) === null && !mayBeFailover;
   for (const trace of [
@@ -129,7 +131,7 @@ export async function claimPlace(
   const warning =
     `The source does not continue the backups in ${place.description}, because ${compareDatasets(identity, newest.last).reason}. ` +
     `Their last restore point, ${formatMoment(newest.lastMs)}, is kept until you delete it`;
-  // A single backup has only this warning to tell of a server that has restarted from an older file.
+  // For a one-off backup this warning is the only sign that the server has restarted from an older file.
   const isOlder =
     !follows && identity.label === null && compareDatasets(identity, newest.last).relation === 'lacks-writes';
   if (own === newest && rivals.length === 0 && systems.length === 1)
@@ -161,8 +163,8 @@ export function foreignPlace(place: Place, evidence: string, advice = ''): Backu
 }
 
 /**
- * Whether a source is the deployment of an archived dataset, which permits no deletion. Without labels one shard that continues its
- * history shows it, even after a failover that has lost writes.
+ * Whether a source is the deployment of an archived dataset; that alone permits no deletion. Without labels it is enough that one shard
+ * continues the history, even after a failover that has lost writes.
  */
 export function isSameDeployment(source: DatasetIdentity, archived: DatasetIdentity): boolean {
   const isSame = isSameGroup(source, archived);
@@ -173,7 +175,7 @@ export function isSameDeployment(source: DatasetIdentity, archived: DatasetIdent
   });
 }
 
-/** Keeps a group from taking the location while its owner restarts. The refusal itself stands if the storage fails. */
+/** Records a refusal, so that the group cannot claim the location while its owner restarts. The refusal holds even if the storage fails. */
 export async function noteRefusal(place: Place, { label }: DatasetIdentity, atMs: number): Promise<void> {
   if (label === null) return;
   await writeNote(place, 'refused', atMs, label.id).catch((error: Error) =>
@@ -193,7 +195,7 @@ function tracesOf(catalog: Catalog): Trace[] {
   return [...snapshots, ...stagesOf(catalog)].sort((a, b) => a.lastMs - b.lastMs);
 }
 
-/** Releases before the dataset's identity tell sources apart by these. */
+/** The ids by which releases without dataset identities distinguish sources. */
 function idsOf(state: ServerState): string[] {
   return [
     state.replid,
@@ -202,7 +204,7 @@ function idsOf(state: ServerState): string[] {
   ];
 }
 
-/** A master at an address of the trace that still has its dataset, and is none of the source's. */
+/** Looks for a master at a recorded address that still has the recorded dataset, and does not belong to the source. */
 async function livingMaster(
   { servers }: Masters,
   trace: Trace,

@@ -1,4 +1,4 @@
-/** A place is a storage whose methods reject with a BackupError: `MISSING` for an object that is absent, otherwise `PLACE`. */
+/** A backup location is a storage whose methods reject with a BackupError: `MISSING` for an absent object, otherwise `PLACE`. */
 import type { Hashing } from '../../base/platform/platform.js';
 import {
   StorageError,
@@ -10,14 +10,17 @@ import {
 import { BackupError, PlaceFull } from './errors.js';
 
 export interface Place extends Storage {
-  /** Makes the checksums of its objects. */
+  /** Computes the checksums of the location's objects. */
   readonly hash: Hashing;
   /** Encrypts the data that this process stores. */
   readonly encryptor?: Cipher;
   readonly decryptor?: Cipher;
 }
 
-/** Does not touch the storage. @throws BackupError */
+/**
+ * Opens a location without accessing the storage.
+ * @throws BackupError
+ */
 export function openPlace(platform: StoragePlatform, text: string, ending?: AbortSignal): Promise<Place> {
   const open = (): Place => {
     if (text.startsWith('s3://')) return placeIn(platform.storage.bucket(text, ending), platform.hash);
@@ -26,7 +29,7 @@ export function openPlace(platform: StoragePlatform, text: string, ending?: Abor
         'PLACE',
         'A backup location is a directory or s3://BUCKET/PREFIX, not a pipe. `vedette-cli --rdb -` writes one snapshot to standard output.',
       );
-    // A tool that joins paths makes `s3:/` of `s3://`.
+    // Refuse `s3:/`, which a tool that joins paths makes of `s3://`, and unknown URL schemes.
     if (text === '' || /^(s3:|[a-z][a-z0-9+.-]*:\/\/)/i.test(text))
       throw new BackupError('PLACE', 'A backup location is a directory or s3://BUCKET/PREFIX.');
     return placeIn(platform.storage.folder(text), platform.hash);

@@ -1,11 +1,11 @@
-/** Copies a snapshot with other entries. */
+/** Copies an RDB snapshot while filtering or replacing its entries. */
 import { EntryScanner, type RawEntry } from '../../engine/persistence/rdb/entry-scanner.js';
 import { RawWriter } from '../../engine/persistence/rdb/raw-writer.js';
 import { writeAux, writeFunction } from '../../engine/persistence/rdb/writer.js';
 import { MAGIC_BYTES } from '../../data/rdb/magic.js';
 
 export interface Rewriting {
-  /** Writes what stands for the entry. */
+  /** Writes the replacement for an entry, if any. */
   onEntry(entry: RawEntry, writer: RawWriter): void;
   /** Data of a module that belong to no key are left out. */
   onModuleAux(moduleName: string): void;

@@ -1,4 +1,4 @@
-/** Tells from the masters' own lines of CLUSTER NODES where the keys of each slot are. Pure. */
+/** Determines where the keys of each slot are, from each master's own line in CLUSTER NODES. Pure. */
 import { rangesOf, type NodeView } from '../../client/cluster-nodes.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { SlotSet } from '../../cluster/view/slots.js';
@@ -36,7 +36,7 @@ export function unownedSlot(
   const [owners, assigned] = [ownersOf(masters), assignedSlots(masters)];
   if (assigned.size === 0) return 0;
   const ids = new Set(masters.map(({ myself }) => myself.id));
-  // A slot that changes its owner between two answers has no claim for that moment, but both nodes are here.
+  // A slot that changes its owner between two responses is claimed by neither, but both nodes are among the masters.
   const absent = masters.flatMap(({ nodes }) => nodes.filter(({ id }) => !ids.has(id)).flatMap(rangesOf));
   for (const { first, last } of absent) {
     const at = owners.subarray(first, last + 1).indexOf(NO_OWNER);

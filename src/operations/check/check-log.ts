@@ -30,7 +30,7 @@ export class CheckFailed extends Error {
 }
 
 export interface CheckOptions {
-  /** Truncate a damaged file after its last valid byte. */
+  /** Truncate a corrupt file after its last valid byte. */
   readonly fix: boolean;
   /** The log was edited on purpose: make its checksums and its watermark fit. */
   readonly acceptsEdits?: boolean;

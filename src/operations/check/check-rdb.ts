@@ -1,6 +1,6 @@
 /**
- * vedette-check-rdb: checks a snapshot file with the reader of the server, but without a server. Reports the contents
- * and, for a damaged file, the offset and the reason of the error. The output is that of redis-check-rdb.
+ * vedette-check-rdb: checks a snapshot file with the server's reader, but without a server. Reports the contents and, for a corrupt file,
+ * the offset and the reason of the error. The output is that of redis-check-rdb.
  */
 import { encodingLimitsOf } from '../../engine/server/memory/encoding-limits.js';
 import { ServerConfig } from '../../base/config/server-config.js';
@@ -58,7 +58,7 @@ export class RdbCheck implements RdbSink {
     return this.reader.takeRest();
   }
 
-  /** Checks the next block. Returns false, after printing the error, if the snapshot is damaged. */
+  /** Checks the next block. Returns false, after printing the error, if the snapshot is corrupt. */
   push(block: Buffer): boolean {
     return this.attempt(() => this.reader.push(block));
   }

@@ -63,7 +63,7 @@ export class CrashJournal {
     });
   }
 
-  /** Precedes a truncation of the AOF, which the next start would otherwise undo. */
+  /** Invalidates the journal before a truncation of the AOF, which the next start would otherwise undo. */
   invalidate(): Outcome {
     return this.unlessInUse(() => this.discard());
   }
@@ -90,7 +90,7 @@ export class CrashJournal {
     );
   }
 
-  /** Only a lock proves that no server runs, and a copy or a container may not have its file. */
+  /** Runs the work unless a server uses the files. Only a lock proves that none does, and a copy or a container may lack the lock file. */
   private async unlessInUse(work: (isLocked: boolean) => Outcome): Outcome {
     if (this.manifest.journal.length === 0 && presentSegments(this.disk, this.manifestPath).length === 0)
       return null;

@@ -1,4 +1,4 @@
-/** The parts of the picture that only `vedette up` has: the fault buttons and the proxy. */
+/** The parts of the dashboard that only `vedette up` has: the fault buttons and the proxy. */
 import { counted } from '../../base/text/format.js';
 import type { LabState } from '../monitoring/web/messages.js';
 

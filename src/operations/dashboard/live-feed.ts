@@ -11,15 +11,18 @@ export interface FeedListener {
   status(status: Status): void;
   failovers(failovers: readonly Failover[]): void;
   lab(lab: LabState | null): void;
-  /** It holds until the next status. @param reason a sentence */
+  /**
+   * Called when the last status is no longer current. That holds until the next status.
+   * @param reason a sentence
+   */
   stale(reason: string): void;
-  /** The feed has ended. */
+  /** Called when the login is refused, which ends the feed. */
   loginRefused(): void;
 }
 
 /** A monitor sends a status after each round, and its rounds are longer with many instances. */
 const MAX_SILENCE_MS = { base: 5000, perInstance: 20 };
-/** The browser may be asking for the password meanwhile, and an abort would close its dialog. */
+/** A long connect timeout, because the browser may be prompting for the password, and an abort would close its dialog. */
 const MAX_CONNECTING_MS = 60_000;
 const RETRY_DELAY_MS = 1000;
 const EVENT = /^event: (.*)\ndata: (.*)$/ms;

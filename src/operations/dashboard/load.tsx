@@ -1,4 +1,4 @@
-/** The load: waits, memory, commands, clients, the slow log and the largest keys. It is fetched only while the page is visible. */
+/** The load: latencies, memory, commands, clients, the slow log and the largest keys. It is fetched only while the dashboard is visible. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { formatDuration } from '../../base/text/format.js';
@@ -146,7 +146,7 @@ function WaitCard({ waits }: { waits: Waits }) {
 function memoryMeter(memory: Memory) {
   const { server, usedBytes, limitBytes, policy } = memory;
   const share = Math.min(1, usedBytes / (limitBytes ?? Infinity));
-  // A cache is meant to be full.
+  // No warning for a cache, which is meant to be full.
   const tone =
     share < NEARLY_FULL || policy.startsWith('allkeys') ? 'advice' : share < 1 ? 'at-risk' : 'down';
   return (

@@ -1,4 +1,4 @@
-/** The live page. It shows what the stream of events sends, and sets all text as text. */
+/** The dashboard. It shows what the event stream sends, and never interprets text as HTML. */
 import { render } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
@@ -26,7 +26,7 @@ function Page() {
   const [problem, setProblem] = useState('');
   const [staleReason, setStaleReason] = useState<string | null>(null);
   const [needsLogin, setNeedsLogin] = useState(false);
-  // Other effects wait for the next frame, and a background tab has none.
+  // A layout effect, because other effects wait for the next frame, and a background tab has none.
   useLayoutEffect(() => {
     const feed = new LiveFeed({
       failovers: setFailovers,
@@ -138,7 +138,7 @@ function Page() {
   );
 }
 
-/** It takes the place of the verdict, which may be wrong by now. */
+/** Replaces the verdict while the status is stale, because the verdict may be wrong by now. */
 function StaleNotice({ status, reason }: { status: Status; reason: string }) {
   return (
     <div role="alert">

@@ -5,7 +5,7 @@ import { formatDuration } from '../../base/text/format.js';
 import type { LabState } from '../monitoring/web/messages.js';
 import type { Act } from './lab.js';
 
-/** From the script of Chart.js. */
+/** A global that the Chart.js script defines. */
 declare const Chart: typeof ChartClass;
 
 const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium' });

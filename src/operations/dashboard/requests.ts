@@ -1,4 +1,4 @@
-/** The page's requests to the process that has served it. */
+/** The dashboard's requests to the process that has served it. */
 
 export function request(path: string, options?: Pick<RequestInit, 'method' | 'signal'>): Promise<Response> {
   // A relative URL would inherit the login of a bookmark such as `http://user:password@host/`, which `fetch` refuses.

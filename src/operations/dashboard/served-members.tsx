@@ -1,4 +1,4 @@
-/** The picture of `vedette serve`: one card for each member, and each master above the other members of its group. */
+/** The topology view for `vedette serve`: one card for each member, and each master above the other members of its group. */
 import { forecastsOf } from '../monitoring/headline.js';
 import { shardTitle, type ServedMemberStatus, type Status } from '../monitoring/model/status.js';
 import { FaultButtons, OtherProcesses, ProxyCard, type LabProps } from './lab.js';

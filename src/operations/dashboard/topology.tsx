@@ -1,4 +1,4 @@
-/** The picture: the proxy, each master above its replicas, with its verdict, then the sentinels. */
+/** The topology view: the proxy, each master above its replicas with its verdict, and then the sentinels. */
 import { formatBytes } from '../../base/text/format.js';
 import { shardTitle, type MemberStatus, type Status } from '../monitoring/model/status.js';
 import { FaultButtons, OtherProcesses, ProxyCard, type LabProps } from './lab.js';

@@ -17,7 +17,7 @@ const DISCARD = 'To delete its data, and lose the writes that only it has, add -
 export type SourceOpener = (record: MigrationRecord) => Promise<Side>;
 
 /**
- * @param openSource null if the operator gives the copy up whatever the source has
+ * @param openSource null if the operator discards the copy regardless of what the source has
  * @throws MigrationError
  */
 export async function abort(
@@ -42,7 +42,7 @@ export async function abort(
   await confirm(
     `This deletes the ${counted(state.keyCount, 'key')} and the functions of ${context.target.name}.`,
   );
-  // The first shard rules out a cutover, and keeps its record until the end so that the step can be repeated.
+  // Updating the first shard rules out a cutover. It keeps its record until the end, so that the step can be repeated.
   await state.update(0, { phase: 'rolled-back', aborted: '1' });
   for (const [shard, record] of [...state.records.entries()].toReversed())
     if (refusesClients(record)) await state.update(shard, cleared(record), {}, EMPTYING);

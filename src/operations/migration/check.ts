@@ -27,7 +27,7 @@ export interface CheckReport {
 export interface CheckOptions {
   /** How many keys to examine for their types and names. */
   readonly sampleSize: number;
-  /** The next step makes a full copy even if the streams could continue. */
+  /** The next step does a full resynchronization even if the streams could continue. */
   readonly copiesAll?: boolean;
   readonly replacesCopy?: boolean;
 }
@@ -46,7 +46,7 @@ export async function check(context: MigrationContext, options: CheckOptions): P
   };
 }
 
-/** Why `follow` or `copy` would leave the target as it is; null if they would not. */
+/** Why `follow` or `copy` would refuse to change the target; null if they would proceed. */
 async function targetProblem(context: MigrationContext, options: CheckOptions): Promise<string | null> {
   const [state, shards] = await Promise.all([TargetState.read(context.target), context.source.shards()]);
   const guard = new CopyGuard(context, options.replacesCopy === true);

@@ -114,7 +114,7 @@ export class Cutover {
   private async cutOver({ first }: TargetState): Promise<void> {
     const { context } = this;
     this.mayBeFenced = first.operation !== undefined;
-    // An undo must not reach another source.
+    // Read the source's servers again, so that an undo cannot reach another source.
     const inventory = await retrying(context, async () =>
       this.identify(await TargetState.read(context.target)),
     );
@@ -174,7 +174,7 @@ export class Cutover {
     if (lagMs > LAG_LIMIT_MS) unavailable(`The target lags by ${lagMs} ms. Try again under a lighter load.`);
   }
 
-  /** @param interrupted the operation that this one continues */
+  /** @param interrupted the interrupted operation that this one continues */
   private async commit(
     inventory: Inventory,
     changing: readonly KeyName[],
@@ -216,13 +216,13 @@ export class Cutover {
     await state.open({ quiet: this.counters ?? '' });
   }
 
-  /** After the commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */
+  /** Repeats a cutover after its commit, or to cancel an uncommitted rollback. A restart may have removed the fence. */
   private async repeat(): Promise<void> {
     const { context, options, operation } = this;
     const state = await TargetState.read(context.target);
     const { phase } = state.first;
     if (phase !== 'complete' && phase !== 'exporting') throw conflict();
-    // Without a fence to restore the source need not answer any more.
+    // Without a fence to restore, the source need not respond any more.
     const needsSource = !options.areWritersStopped || context.source.name !== state.first.source;
     const inventory = needsSource ? await this.identify(state) : null;
     if (phase === 'exporting')
@@ -318,7 +318,7 @@ export class Cutover {
       throw conflict();
   }
 
-  /** Resolves to a sentence about the state that it leaves. */
+  /** Undoes the cutover. Resolves to a sentence that describes the resulting state. */
   private async undo(): Promise<string> {
     const repeat = 'Run the cutover again, or undo it with `vedette migrate rollback`.';
     try {
@@ -349,7 +349,7 @@ function expectCompleteCopy(state: TargetState): void {
   );
 }
 
-/** Is not retried, because a fenced source cannot finish the move. */
+/** Refuses a source with a migrating slot. This is not retried, because a fenced source cannot finish the move. */
 function expectNoOpenSlot(inventory: Inventory): void {
   const problem = new Census(inventory).openSlotProblem();
   if (problem !== null) refuse(problem);

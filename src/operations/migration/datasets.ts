@@ -19,7 +19,7 @@ export async function readDataset(side: Side, { masters }: Shards): Promise<Data
   const identities = masters.map(async (master) => {
     const info = await side.info(master.address);
     const { label, shards } = identityInInfo(info, slotsOf(master));
-    // A loading server refuses this command.
+    // PING fails on a server that is still loading.
     await side.servers.call(master.address, ['PING']);
     const { total } = await side.keysAt(master.address, info);
     return { label, shards: [{ ...shards[0], keyCount: total, runId: info.get('run_id') }] };
@@ -28,8 +28,8 @@ export async function readDataset(side: Side, { masters }: Shards): Promise<Data
 }
 
 /**
- * For the record: the dataset of a side whose data are being copied. A master without a backlog counts no offsets, but no
- * restart and no replica continues its replication id. So that id shows that it has kept its data.
+ * Serializes the identity of a side's dataset for the migration record. A master without a backlog counts no offsets, but no restart and no
+ * replica continues its replication id, so that id proves that it has kept its data.
  */
 export function formatDataset({ label, shards }: DatasetIdentity): string {
   const recorded = shards.map((shard) => ({

@@ -27,7 +27,7 @@ import {
 import { isRefusal, sendToEach, type ServerProblem } from './source/server-calls.js';
 import { TargetState } from './target/state.js';
 
-/** In place of the id of an operation: the fence of an uncommitted cutover is being removed, so no cutover may rely on it. */
+/** Replaces the id of an operation while the fence of an uncommitted cutover is being removed, so that no cutover relies on it. */
 export const UNDOING = 'undoing';
 
 export interface FenceOptions {
@@ -42,10 +42,13 @@ export interface FenceReport {
   readonly unsaved: readonly string[];
   /** These servers still serve reads, because they have no ACL or refuse to change it. */
   readonly readable: readonly string[];
-  /** Those of them at which scripts can still write. */
+  /** The readable servers at which scripts can still write. */
   readonly scriptable: readonly string[];
   readonly unreachable: readonly string[];
-  /** Only `vedette serve` establishes this. Other servers show neither their included files nor their command lines. */
+  /**
+   * Whether the fence is known to survive a restart. Only `vedette serve` guarantees that; other servers show neither their included files
+   * nor their command lines.
+   */
   readonly survivesRestart: boolean;
 }
 
@@ -109,7 +112,7 @@ export async function expectStrongFence({ source }: MigrationContext, inventory:
   refuseWeakFence(inventory, failures.length === 0 ? [] : [describeProblems(failures)], scriptable);
 }
 
-/** Refuses unless both lists are empty, or no script has run at the servers of the second one. */
+/** Refuses a fence that cannot be saved, or that scripts can pass at a server where scripts have run. */
 export function refuseWeakFence(
   { servers }: Inventory,
   unsaved: readonly string[],
@@ -170,7 +173,7 @@ export async function setFence(
   };
 }
 
-/** Resolves to the servers that do not allow it. */
+/** Fences reads. Resolves to the servers that do not allow it. */
 async function fenceReads(source: Side, servers: readonly SourceServer[]): Promise<SourceServer[]> {
   let fenced = servers.filter(({ users }) => users !== null);
   for (const commandsFor of [saveUsers, restrictUsers]) {
@@ -192,7 +195,7 @@ export async function removeFence(context: MigrationContext, state: TargetState)
     if (!all.some((server) => server.name === name || server.isServed)) warnOfFence(context, name, former);
 }
 
-/** Writes come last, so that a server with a part of the fence still counts as fenced. */
+/** Removes the fence. Writes are enabled last, so that a partly fenced server still counts as fenced. */
 export async function unfence(
   context: Pick<MigrationContext, 'source' | 'onEvent'>,
   servers: readonly SourceServer[],

@@ -32,7 +32,7 @@ const MAX_PAUSE_MS = 30_000;
 export type FollowEnd = 'cutover' | 'stopped';
 
 export interface FollowOptions {
-  /** False: only the streams may continue. */
+  /** If false, no full resynchronization is allowed, and only the streams may continue. */
   readonly mayCopy?: boolean;
   /** The operator consents to replacing a copy whose data the source may lack. */
   readonly replacesCopy?: boolean;
@@ -46,7 +46,7 @@ export class MigrationFollower {
   /** Why the next attempt must copy everything, although the positions are valid. */
   private outdatedReason: string | null = null;
   private avoidsReplicas = false;
-  /** Since the last time that the target was following. Each costs the source a snapshot. */
+  /** The full resynchronizations since the target was last following. Each costs the source a snapshot. */
   private fullCopies = 0;
   private lastWarning = '';
 
@@ -109,7 +109,7 @@ export class MigrationFollower {
     }
   }
 
-  /** Claims the target, and leaves it with positions from which the streams can continue, or with room for a new full copy. */
+  /** Claims the target, and leaves it with positions from which the streams can continue, or with room for a full resynchronization. */
   private async prepare(unclaimed: TargetState): Promise<{ state: TargetState; shards: Shards }> {
     const { context, claim, guard } = this;
     const { source } = context;
@@ -242,14 +242,17 @@ export class MigrationFollower {
     }
   }
 
-  /** A cutover must know a replica that has disconnected meanwhile. After a failure the next poll tries again. */
+  /**
+   * Records the source's replicas, because a cutover must also know one that has disconnected meanwhile. After a failure the next poll
+   * tries again.
+   */
   private async recordReplicas(state: TargetState, shards: Shards): Promise<void> {
     const changes = new SourceIdentity(this.context.source, state).withNewReplicas(shards);
     if (changes !== null)
       await state.update(0, changes, this.claim.conditions).catch((error: unknown) => this.warn(error));
   }
 
-  /** If this process is the slow one, only the present link may still have the next bytes. */
+  /** Leaves a replica that lags. If this process is the slow one it stays, because only the current link may still have the next bytes. */
   private leaveLaggingReplica({ masters }: Shards, copiers: readonly ShardCopier[]): void {
     const canContinue = copiers.every(
       ({ position }, stream) => position !== null && hasBacklogFor(masters[stream], position),
@@ -279,7 +282,7 @@ export class MigrationFollower {
   }
 }
 
-/** A stock master delays its shutdown for a link that acknowledges nothing. */
+/** Whether a server is shutting down. A stock master delays that for a link that acknowledges nothing. */
 function isShuttingDown({ info }: ServerState): boolean {
   return info.has('shutdown_in_milliseconds');
 }

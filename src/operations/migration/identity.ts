@@ -1,6 +1,6 @@
 /**
- * The target records which servers its source has. Every step compares that with the servers behind `--from` before it acts.
- * Whether those still have the data is another question (losses.ts).
+ * The target records which servers its source has. Every step compares that with the servers behind `--from` before it acts. Whether those
+ * still have the data is checked separately (losses.ts).
  */
 import * as v from 'valibot';
 import { parseJson } from '../../base/platform/json-shapes.js';
@@ -47,7 +47,10 @@ export class SourceIdentity {
     );
   }
 
-  /** A shared history is not enough, because every clone has it too. @throws MigrationError if both sides are the same */
+  /**
+   * Whether these servers are the recorded source. A shared history is not enough, because every clone has it too.
+   * @throws MigrationError if both sides are the same
+   */
   async isSource(shards: Shards, inventory?: Inventory): Promise<boolean> {
     const record = this.state.first;
     expectTwoSides(shards, this.state.shards);
@@ -72,7 +75,10 @@ export class SourceIdentity {
     return (hasFence || this.hasKnownAddress(shards)) && !(await this.hasOtherMaster(shards));
   }
 
-  /** The fields that name both sides. @param isSame false: the servers of the recorded source are forgotten */
+  /**
+   * The record's fields that name both sides.
+   * @param isSame false: the servers of the recorded source are forgotten
+   */
   fieldsFor(shards: Shards, isSame: boolean): MigrationRecord {
     const { source } = this;
     const record = this.state.first;
@@ -114,7 +120,7 @@ export class SourceIdentity {
     );
   }
 
-  /** A copy or a promoted replica whose master still serves is a clone, not a successor. */
+  /** Whether a recorded master still serves elsewhere. A copy or a promoted replica is then a clone, not a successor. */
   private async hasOtherMaster({ masters }: Shards): Promise<boolean> {
     const { servers, access } = this.source;
     // Sentinels and clusters know their masters better than the record does.

@@ -24,7 +24,7 @@ export class Losses {
     private readonly state: TargetState,
   ) {}
 
-  /** If the target's data were deleted, before a cutover or after the commit of a rollback. */
+  /** What deleting the target's data would lose, before a cutover or after the commit of a rollback. */
   async ofTarget(shards: Shards): Promise<string | null> {
     const { context, state } = this;
     if (state.keyCount === 0) return null;
@@ -45,7 +45,7 @@ export class Losses {
     return describeLoss(context.source.name, doubt, 'writes that only the target has');
   }
 
-  /** If a rollback replaced the source's data. */
+  /** What a rollback would lose by replacing the source's data. */
   async ofSource(shards: Shards, inventory: Inventory): Promise<string | null> {
     const { context, state } = this;
     const { source } = context;
@@ -56,7 +56,7 @@ export class Losses {
       return `The target is empty, so a rollback would only delete the ${counted(keyCount, 'key')} of ${source.name}.`;
     const restore = restoreSinceCutover(state);
     if (restore !== null) return describeLoss('The target', restore, `data that only ${source.name} has`);
-    // The record travels with the data, so they descend from the copy. That contained the source at the cutover.
+    // The record travels with the data, so the target's data descend from the copy, which contained the source at the cutover.
     if (await this.hasHadNoWriter(inventory)) return null;
     const copy = this.copyIn(state.first, shards) ?? UNKNOWN_DATASET;
     // The copy has the source's run id, but not the writes of that process since then.
@@ -68,7 +68,10 @@ export class Losses {
     return `${source.name} has been without a complete fence, so it may have writes since the cutover that the target lacks.`;
   }
 
-  /** Offsets cannot show this for a stock server, because heartbeats and expiring keys advance them. */
+  /**
+   * Whether the source has had no writer since the cutover. Offsets cannot show that for a stock server, because heartbeats and expiring
+   * keys advance them.
+   */
   private async hasHadNoWriter(inventory: Inventory): Promise<boolean> {
     const { phase, unfenced, quiet, former } = this.state.first;
     const { masters } = new Census(inventory);

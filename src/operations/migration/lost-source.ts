@@ -15,8 +15,8 @@ import { fallbackRecords } from './target/retention.js';
 import { isCompleteCopy, TargetState } from './target/state.js';
 
 /**
- * Resolves to the state to open.
- * @param isClone the source belongs to another target, so it may go on
+ * Resolves to the state of the target, which the caller then opens.
+ * @param isClone the source belongs to another target, so it may keep running
  * @throws MigrationError
  */
 export async function prepareWithoutSource(
@@ -82,7 +82,7 @@ async function expectSilence(
     );
 }
 
-/** The system accepts connections for a stalled process. A forwarder without a server closes them. */
+/** Probes a source server. The kernel accepts connections for a stalled process, whereas a forwarder without a server closes them. */
 async function probe({ servers }: Side, address: HostAndPort): Promise<'answers' | 'stalled' | 'silent'> {
   try {
     await servers.pipeline(address, [['PING']]);
@@ -95,7 +95,7 @@ async function probe({ servers }: Side, address: HostAndPort): Promise<'answers'
   }
 }
 
-/** A stalled process completes no TLS handshake. */
+/** Whether an address accepts TCP connections. TLS is not used, because a stalled process completes no handshake. */
 function acceptsConnections(
   { platform, timeoutMs }: Side['servers'],
   address: HostAndPort,

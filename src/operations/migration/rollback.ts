@@ -40,11 +40,11 @@ import { expectEqual } from './verifying/differences.js';
 const REPLACE = "To replace the source's data, and lose what only it has, add --replace-source.";
 
 export interface RollbackOptions extends FenceOptions {
-  /** The operator consents to replacing the source's data without evidence that the target has their successors. */
+  /** The operator consents to replacing the source's data without evidence that the target contains their writes. */
   readonly replacesSource?: boolean;
 }
 
-/** What a rehearsal has found, and the target's write counters at that time. */
+/** What a dry run of the rollback has found, and the target's write counters at that time. */
 interface Rehearsal {
   readonly flush: FlushCommand;
   readonly counters: string | null;
@@ -213,7 +213,7 @@ export class Rollback {
       },
       'Make sure that the source has no other writers and evicts no keys, and run the rollback again.',
     );
-    // Read before the snapshots, so that a restart from them contains it.
+    // Read the identity before the snapshots are renewed, so that a restart from them contains it.
     const filled = formatDataset(await readDataset(source, shards));
     await (await SourceSnapshots.of(context, inventory)).renew();
     if (runsOf(await source.shards()) !== runsOf(shards)) unavailable('a master of the source has changed');
@@ -231,7 +231,7 @@ export class Rollback {
     if (users.returned.length > 0) await state.update(0, { subjects: JSON.stringify([...subjects]) });
   }
 
-  /** Resolves to a sentence about the state that it leaves. */
+  /** Reopens the target. Resolves to a sentence that describes the resulting state. */
   private async reopenTarget(): Promise<string> {
     const repeat = 'Run the rollback again, or cancel it with `vedette migrate cutover`.';
     try {

@@ -16,7 +16,10 @@ import { ImportClaim } from './target/import-claim.js';
 import { isCompleteCopy, TargetState, UNVERIFIED } from './target/state.js';
 import { verify, type Verification } from './verify.js';
 
-/** @param replacesCopy the operator consents to replacing a copy whose data the source may lack @throws MigrationError */
+/**
+ * @param replacesCopy the operator consents to replacing a copy whose data the source may lack
+ * @throws MigrationError
+ */
 export async function copyByScan(context: MigrationContext, replacesCopy = false): Promise<Verification> {
   const { source, target } = context;
   const claim = new ImportClaim(context);

@@ -18,7 +18,7 @@ import { sendToEach } from './source/server-calls.js';
 import { confinedPlatform, serversAtSentinels } from './source/topology.js';
 
 export class Shards {
-  /** In the order of their first slots, which a failover does not change. */
+  /** The masters in the order of their first slots, which a failover does not change. */
   readonly masters: readonly ServerState[];
   readonly indexBySlot: Int16Array;
   readonly isCluster: boolean;
@@ -59,7 +59,7 @@ export interface SideHints {
 
 export class Side {
   readonly servers: Servers;
-  /** Its masters had enough free memory to be read when this step began. */
+  /** Whether this side's masters had enough free memory to be read when this step began. */
   hadRoom = false;
 
   private constructor(
@@ -89,7 +89,7 @@ export class Side {
     return this.servers.info(address, sections);
   }
 
-  /** @param info its default sections, if they were just read */
+  /** @param info the server's default INFO sections, if they were just read */
   async keysAt(address: HostAndPort, info?: InfoFields): Promise<ServerKeys> {
     return (
       keysIn(info ?? (await this.info(address))) ??
@@ -102,7 +102,7 @@ export class Side {
     return counts.reduce((sum, { total }) => sum + total, 0);
   }
 
-  /** Lends a pipeline to each master. */
+  /** Runs a function with a pipeline to each master. */
   async withLinks<Result>(
     masters: readonly Pick<ServerState, 'address'>[],
     use: (links: readonly TargetLink[]) => Promise<Result>,
@@ -121,12 +121,12 @@ export class Side {
   }
 
   /**
-   * From then on this process can read through the fence.
-   * @param earlier saves asking the sentinels again, and waiting for the servers that did not answer
+   * Finds all servers of this side. From then on this process can read through the fence.
+   * @param earlier saves querying the sentinels again, and waiting for the servers that did not respond
    */
   async inventory(earlier?: Inventory): Promise<Inventory> {
     const shards = await this.shards();
-    // The inventory of `vedette serve` follows no lists, so it needs the masters without slots from here.
+    // The inventory of `vedette serve` follows no replica lists, so it needs the masters without slots from here.
     const isServed = shards.masters[0].info.has(REVISION_SECTION);
     const masters = [...shards.masters, ...(isServed ? shards.states : [])].map(({ address }) => address);
     const { listed, remarks } =
@@ -142,7 +142,7 @@ export class Side {
     if (missing !== undefined) unavailable(`${formatAddress(missing.address)}: ${missing.reason}`);
     const fenced = found.servers.filter(hasReadFence);
     this.readAs(fenced.at(0)?.login);
-    // After a failure the reads are refused, with their own message.
+    // Failures are ignored here, because the reads are then refused with their own message.
     await sendToEach(this.servers, fenced, enableSavedLogin);
     return { ...found, remarks: [...remarks, ...found.remarks] };
   }

@@ -21,7 +21,7 @@ const RECHECK_PAUSE_MS = 5;
 const RECHECKED_KEYS = 200;
 const MAX_NAMED_DIFFERENCES = 1000;
 
-/** The key is bytes. */
+/** A key as bytes, with its database. */
 export interface KeyName {
   readonly database: number;
   readonly key: string;
@@ -35,7 +35,7 @@ export interface Difference extends KeyName {
 export interface Verification {
   keys: number;
   differenceCount: number;
-  /** The first of them. */
+  /** The first few differences. */
   readonly differences: Difference[];
   /** Keys that changed at the source during every comparison. */
   readonly changing: KeyName[];
@@ -181,7 +181,7 @@ class Verifier {
     const keys = [...this.suspects];
     this.suspects.clear();
     const firstDumps = await source.dump(database, keys);
-    // Once the list of names is full, the verdict is certain, and only the count is at stake.
+    // Once the list of named differences is full, the verdict is certain, so one round is enough for the count.
     const rounds = this.result.differenceCount < MAX_NAMED_DIFFERENCES ? RECHECKS : 1;
     let open = keys.map((key, index) => ({ key, before: firstDumps[index], hasChanged: false }));
     for (let round = 1; open.length > 0; round++) {

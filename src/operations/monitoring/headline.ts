@@ -1,4 +1,4 @@
-/** The sentences of `vedette status` and of the dashboard, in which none is said twice. Pure, and browsers run it too. */
+/** Composes the sentences of `vedette status` and of the dashboard, without repeating any. Pure, and browsers run it too. */
 import { formatTimestamp } from '../../base/log/timestamp.js';
 import { enumerated, formatDuration, joinedSentences, listed, sentencesOf } from '../../base/text/format.js';
 import type { Fact } from './model/facts/fact.js';
@@ -6,14 +6,14 @@ import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from '.
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** These findings are about the design of a deployment, which may be intended, and not about something that is broken. */
+/** The findings about the design of a deployment, which may be intended, and not about something that is broken. */
 const OF_DESIGN: readonly FindingCode[] = [
   ...(['no-persistence', 'small-backlog', 'even-voters', 'one-host', 'shared-machine'] as const),
   'unsynced-writes',
   ...(['majority-on-one-machine', 'majority-in-one-zone', 'no-client-password', 'stalled-command'] as const),
 ];
 
-/** Each of these findings is about several instances together. */
+/** The findings that are about several instances together. */
 const OF_SEVERAL: readonly FindingCode[] = ['shared-host', 'open-slot'];
 
 /** The migration that the headline shows in place of the health, unless something else is wrong. */
@@ -21,7 +21,7 @@ export function shownMigration({ migration, health }: Status): MigrationStatus |
   return health === 'healthy' ? migration : undefined;
 }
 
-/** The one cause that the headline names. Beside the health `healthy` it is a warning. */
+/** The one cause that the headline names. If the health is `healthy`, it is a warning. */
 export function leadOf(status: Status): Cause | undefined {
   const { causes, health } = status;
   if (shownMigration(status) !== undefined) return undefined;
@@ -41,13 +41,13 @@ export function headlineOf(status: Status, utcOffsetMs: number, maxMembers = 3):
 
 export interface Paragraph {
   readonly cause: Cause;
-  /** Null for the cause that the headline names. */
+  /** The paragraph's title; null for the cause that the headline names. */
   readonly title: string | null;
   readonly text: string;
   readonly commands: readonly string[];
 }
 
-/** The headline's cause comes first. A later one leaves out the sentences and commands that the reader has had. */
+/** One paragraph for each cause, starting with the headline's. Later ones omit the sentences and commands that were already shown. */
 export function paragraphsOf(status: Status, utcOffsetMs: number, maxMembers = 3): Paragraph[] {
   const lead = leadOf(status);
   const told = new Set(headlineOf(status, utcOffsetMs, maxMembers).flatMap(sentencesOf));
@@ -86,13 +86,13 @@ export function forecastsOf(groups: readonly GroupStatus[]): { own: string[]; sh
   };
 }
 
-/** `false: a accepts writes (OOM at a trial write, 200 ms ago)` */
+/** Formats a fact, such as `false: a accepts writes (OOM at a trial write, 200 ms ago)`. */
 export function describeFact({ claim, value, source, observedMs }: Fact, nowMs: number): string {
   const age = observedMs === null ? '' : `, ${formatDuration(Math.max(0, nowMs - observedMs))} ago`;
   return `${value === null ? 'unknown' : value ? 'true' : 'false'}: ${claim} (${source}${age})`;
 }
 
-/** `a is down since 10:30`, `A replica has no link to its master (b)`. */
+/** The title of a cause, such as `a is down since 10:30` or `A replica has no link to its master (b)`. */
 export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, maxMembers = 3): string {
   const { title, sinceMs, isAbsence, members } = cause;
   if (sinceMs !== null) return `${title} since ${timeOf(sinceMs + utcOffsetMs, nowMs + utcOffsetMs)}`;
@@ -104,7 +104,7 @@ export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, maxMem
   return `${title} (${isForEach ? 'each of ' : ''}${listed(members, cause.codes[0] === 'no-answer' ? Infinity : maxMembers)})`;
 }
 
-/** `10:30`, with the date if that is not today. */
+/** Formats a time as `10:30`, with the date if that is not today. */
 function timeOf(localMs: number, localNowMs: number): string {
   const [date, time] = formatTimestamp(localMs, 0, 'iso8601').split('T');
   const isToday = Math.floor(localMs / DAY_MS) === Math.floor(localNowMs / DAY_MS);

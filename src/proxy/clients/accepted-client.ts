@@ -1,4 +1,4 @@
-/** The connection of a client to the proxy, with its commands and its output. A subclass leads the commands to a group or a cluster. */
+/** A client's connection to the proxy, with its commands and its output. A subclass routes the commands to a group or a cluster. */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
@@ -13,12 +13,12 @@ import { WaitTimer } from '../waits.js';
 
 /** As Redis's `tcp-keepalive`. */
 const KEEP_ALIVE_SECONDS = 300;
-/** A client that is closed against its will gets this time for its last replies, and more for each byte of them. */
+/** A client that the proxy disconnects gets this long to read its last replies, plus an allowance for each byte. */
 const LINGER_MS = 10_000;
 const SLOWEST_BYTES_PER_MS = 100;
-/** At a stop a client may send further commands before it has read its last replies and the end. */
+/** The grace period at shutdown, because a client may send further commands before it has read its last replies and the close. */
 const STOP_GRACE_MS = 500;
-/** The effect of these commands, if any, ends with their connection. */
+/** Commands whose effect, if any, ends with their connection. */
 const SKIPPABLE: ReadonlySet<Kind> = new Set([
   Kind.Read,
   Kind.Scan,
@@ -31,15 +31,15 @@ const SKIPPABLE: ReadonlySet<Kind> = new Set([
   Kind.Empty,
 ]);
 const HIGHEST_PORT = 65_535;
-/** Limits the memory for the errors to a pipeline, which may have millions of commands. */
+/** Limits the memory for the error replies to a pipeline, which may have millions of commands. */
 const MAX_MISMATCH_ERRORS = 100_000;
 
 export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   readonly name: string;
   isClosed = false;
-  /** The client has sent all that it will send. */
+  /** The client has closed its sending side. */
   hasEnded = false;
-  /** It had waited so long before its end that it has probably timed out. */
+  /** The client had waited so long before closing that it has probably timed out. */
   hasGivenUp = false;
   protected readonly queue: CommandQueue;
   protected readonly output: Output;
@@ -48,7 +48,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   /** The proxy is stopping and has dropped input, so it must drop all further input. */
   protected dropsInput = false;
   protected isPaused = false;
-  /** The replies that the connection holds, as they are counted in the proxy's memory. */
+  /** The bytes of replies that the client has not read, as counted in the proxy's memory. */
   protected unreadBytes = 0;
   private readonly input: PacedInput;
   private linger: Timer | null = null;
@@ -58,7 +58,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     protected readonly connection: Connection,
     private readonly onGone: (client: AcceptedClient) => void,
   ) {
-    // Servers take only names in the form of an address, and the clients of a Unix socket have none.
+    // Servers accept only client names in the form of an address, which clients of a Unix socket lack.
     this.name = connection.isLocalSocket
       ? `[unix]:${1 + (context.counters.connections % HIGHEST_PORT)}`
       : formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
@@ -78,7 +78,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
 
   abstract onRouteChange(): void;
 
-  /** Ends every event: sends what can be sent, and applies back-pressure. */
+  /** Called at the end of every event: sends what can be sent, and applies back-pressure. */
   abstract advance(): void;
 
   /** Called each second: frees the memory that a burst has left, and checks the links. */
@@ -121,7 +121,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.advance();
   }
 
-  /** Gives up the connection of a client that has reached no server, with its waiting commands. Null if it had to be closed. */
+  /** Detaches the connection and the waiting commands of a client that has not reached a server. Returns null if it had to be closed. */
   surrender(): { readonly connection: Connection; readonly input: Buffer } | null {
     const { queue, connection } = this;
     this.input.flush();
@@ -144,7 +144,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.release();
     const { bufferedBytes } = this.connection;
     this.countUnread(bufferedBytes);
-    // Otherwise a client that never reads would keep its place among `maxClients` for ever.
+    // Without this timeout a client that never reads would count against `maxClients` forever.
     if (bufferedBytes > 0 && !this.hasEnded && !this.isStopping) {
       const delayMs = LINGER_MS + Math.ceil(bufferedBytes / SLOWEST_BYTES_PER_MS);
       this.linger = this.context.platform.timers.after(delayMs, () => this.destroy());
@@ -152,7 +152,10 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.connection.end(this.isStopping ? STOP_GRACE_MS : 0);
   }
 
-  /** Each pending command gets the error, because client libraries send unanswered commands again after a reconnect. */
+  /**
+   * Fails every pending command and disconnects. Each gets the error, because client libraries resend unanswered commands after a
+   * reconnect.
+   */
   onMismatch(detail: string): void {
     const { context, queue } = this;
     if (this.isClosed) return;
@@ -166,13 +169,13 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.close(queue.hasPartial ? REPLY_MISMATCH : undefined);
   }
 
-  /** Closes the connection at once, and drops the replies that the client has not taken. */
+  /** Closes the connection immediately, and drops the replies that the client has not read. */
   destroy(): void {
     this.release();
     this.connection.destroy();
   }
 
-  /** The client has timed out, and none of its commands has an effect. An overloaded server skips them if the client is closed. */
+  /** Whether the client has timed out, and none of its commands has an effect. An overloaded server skips them if the client is closed. */
   protected get hasAbandonedReads(): boolean {
     const { queue } = this;
     if (!this.hasGivenUp) return false;

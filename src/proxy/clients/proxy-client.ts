@@ -1,8 +1,8 @@
 /**
- * One client of a proxy before a group: its limits of memory and its end. It outlives its links to servers.
+ * One client of a proxy in front of a group: enforces its memory limits and closes it. It outlives its links to servers.
  *
- * Every event ends with {@link ProxyClient.advance}, which sends what can be sent and applies back-pressure: the proxy does not read
- * from a server while the client does not take the replies, and not from a client while the server does not take the commands.
+ * Every event ends with {@link ProxyClient.advance}, which sends what can be sent and applies back-pressure: the proxy does not read from a
+ * server while the client does not read its replies, nor from a client while the server does not accept its commands.
  */
 import type { HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
@@ -23,11 +23,14 @@ import { StateRecorder } from '../state/state-recorder.js';
 import { TrackingPeer } from '../state/tracking.js';
 import { AcceptedClient } from './accepted-client.js';
 
-/** The memory for the entries of commands whose bytes are forgotten: about seven million commands. */
+/** The memory limit for the queue entries of commands whose bytes were already freed: about seven million commands. */
 const MAX_ENTRY_BYTES = 64 * 1024 * 1024;
 /** A client that has left replies unread for so many ticks may be stuck in its own write. */
 const STUCK_TICKS = 2;
-/** A close shows only behind the input, so this much more is read while the server takes none (links/unsent-writes.ts). */
+/**
+ * How much more input is read while the server accepts none, because a client's close is seen only after its input
+ * (links/unsent-writes.ts).
+ */
 const READ_AHEAD_BYTES = 256 * 1024;
 
 export class ProxyClient extends AcceptedClient implements UpstreamOwner {
@@ -47,7 +50,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     super(context, connection, onGone);
     const { queue, name } = this;
     const state = new ConnectionState();
-    // A replica passes on messages that a failover may take back.
+    // Only the master port tracks a message position, because a replica delivers messages that a failover may undo.
     if (!route.isReadOnly) state.place = new MessagePlace();
     const peer = new TrackingPeer(context.clientsById, state, {
       push: (message) => replies.push(message),
@@ -153,12 +156,12 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     }
     const leg = upstream.usableLeg;
     if (leg === null || !this.isOverLimit) return this.isOverLimit;
-    // Many clients send a whole pipeline before they read. Such a client would never take its replies if it had to wait.
+    // Many clients send an entire pipeline before they read. Such a client would never read its replies if it had to wait.
     if (queue.isEmpty || this.isSlow) this.forget(leg);
     return this.isOverLimit && !queue.isEmpty && !(this.isSlow && queue.sent === queue.tail);
   }
 
-  /** Frees the commands that were sent, and sends on a command that is too large to keep. */
+  /** Frees the commands that were sent, and streams a command that is too large to keep. */
   private forget({ sender }: Leg): void {
     const { queue } = this;
     queue.forgetSent();
@@ -179,7 +182,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const unreadBytes = connection.bufferedBytes;
     if (unreadBytes !== this.unreadBytes) this.countUnread(unreadBytes);
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
-    // The replies of a server that is being left are fetched while they can be had.
+    // Keep reading from a server that is being left, to get its replies while they are available.
     const isDraining = unreadBytes > 0 && (phase === 'holding' || phase === 'leaving');
     const mayPause = isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing';
     leg?.link.setPaused(mayPause && !(isFull && this.mustReadAhead));
@@ -190,8 +193,8 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
   }
 
   /**
-   * The commands that fill the queue wait for a reply, for example that of a blocking command. A client that reads only after its whole
-   * pipeline would wait for ever, so the proxy takes the replies up to there. Half of its memory stays for the others.
+   * Whether to buffer replies because the queued commands wait for a later one, such as that of a blocking command. A client that reads
+   * only after its entire pipeline would otherwise deadlock. Half of the proxy's memory stays reserved for the other clients.
    */
   private get mustReadAhead(): boolean {
     const { memory, settings } = this.context;
@@ -203,7 +206,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const { leg } = upstream;
     const isIdle = queue.isEmpty && leg?.link.isStreaming !== true;
     const isBlocked = leg !== null && leg.sender.blockedKind !== null && queue.head + 1 === queue.sent;
-    // As a server does, the proxy takes a client that has closed its side for gone. A blocked command must not take an element for it.
+    // Like a server, the proxy treats a client that has closed its side as gone, so that a blocked command does not pop an element for it.
     const isGone = this.hasEnded && (isIdle || isBlocked || upstream.hasNoServer);
     const expectsMore =
       !this.dropsInput && (queue.hasPartial || this.conversation.state.transaction !== null);

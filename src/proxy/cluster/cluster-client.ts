@@ -1,6 +1,6 @@
 /**
- * One client of a proxy before a cluster: its limits of memory and its end. Its commands pass the router, the
- * dispatcher and a lane, and their replies the reply order.
+ * One client of a cluster proxy: enforces its memory limits and closes it. Its commands pass through the router, the dispatcher and a lane,
+ * and `ReplyOrder` puts their replies back in order.
  *
  * Every event ends with {@link ClusterClient.advance}, which sends what can be sent and applies back-pressure.
  */
@@ -33,11 +33,11 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   private readonly router: Router;
   private hasPausedLanes = false;
   private isAdvancing = false;
-  /** A reply may have let further commands leave. */
+  /** A reply may have unblocked further commands. */
   private hasNews = false;
-  /** Since when the client may not send, and has taken no reply. */
+  /** Since when the client has been paused without reading any reply. */
   private stuckSinceMs: number | null = null;
-  /** The command after whose reply the client no longer counts among the {@link OversizedCommands}; null if it does not. */
+  /** The oversized command whose reply releases this client's turn in {@link OversizedCommands}; null if it has no turn. */
   private oversizedNumber: number | null = null;
 
   constructor(
@@ -98,7 +98,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
 
   override onEnd(): void {
     super.onEnd();
-    // Each lane announces the end to its shard.
+    // Each lane notifies its shard that the client has closed its side.
     for (const lane of this.lanes.all) this.lanes.wake(lane);
     this.advance();
   }
@@ -202,7 +202,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     return queue.hasPartial || this.router.transactions.isOpen || this.hasUnreadMulti;
   }
 
-  /** Whether a transaction begins among the commands that the router has not taken. */
+  /** Whether there is a MULTI among the commands that the router has not processed yet. */
   private get hasUnreadMulti(): boolean {
     const { queue } = this;
     for (let number = queue.tail - 1; number >= queue.sent; number--) {
@@ -252,7 +252,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
 
   private pauseLanes(isFull: boolean): void {
     const { context, queue, unreadBytes } = this;
-    // Many clients send a whole pipeline before they read. Such a client would never take its replies if it had to wait.
+    // Many clients send an entire pipeline before they read. Such a client would never read its replies if it had to wait.
     const mustRead = isFull && context.memory.usedBytes <= context.settings.maxTotalBytes;
     const holdsTooMuch = exceedsLimits(context, this.replies.heldBytes) && this.dispatcher.isOldestInFlight;
     this.hasPausedLanes = false;
@@ -269,7 +269,9 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.stuckSinceMs = null;
   }
 
-  /** A client that reads only after its whole pipeline would wait for ever, and keep the memory that all others need. */
+  /**
+   * Closes a deadlocked client. One that reads only after its entire pipeline would wait forever, and hold the memory that all others need.
+   */
   private closeIfStuck(): void {
     const { platform, settings, memory, log } = this.context;
     if (!this.isPaused || this.unreadBytes === 0 || memory.usedBytes <= settings.maxTotalBytes) {
@@ -286,7 +288,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
 
   private closeIfDone(): void {
     const { queue } = this;
-    // As a server does, the proxy takes a client that has closed its side for gone. A blocked command must not take an element for it.
+    // Like a server, the proxy treats a client that has closed its side as gone, so that a blocked command does not pop an element for it.
     const isGone = this.hasEnded && (queue.isEmpty || this.dispatcher.isBlocked);
     if (queue.protocolError !== null && queue.isEmpty)
       this.close(errorReply(`ERR Protocol error: ${queue.protocolError}`));

@@ -6,7 +6,10 @@ import type { Platform } from '../../base/platform/platform.js';
 
 /** The largest value, with room for the other arguments. */
 const LARGEST_COMMAND_BYTES = 513 * 1024 * 1024;
-/** The proxy holds several copies, and may share its memory with a server that holds more. */
+/**
+ * The share of the memory limit that one command may use. The proxy holds several copies of it, and may share its memory with a server that
+ * holds more.
+ */
 const MEMORY_SHARE = 1 / 16;
 
 export function largestCommandBytes(memoryLimitBytes: number): number {

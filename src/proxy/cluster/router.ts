@@ -1,4 +1,6 @@
-/** Takes a client's commands in order, and decides what each becomes: a part for one slot, several parts, a job, or a reply of the proxy. */
+/**
+ * Routes a client's commands in order. Each becomes a part for one slot, several parts, a multi-step job, or a reply from the proxy itself.
+ */
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
@@ -47,12 +49,12 @@ const RESET = encodeReply('+RESET');
 
 interface Command {
   readonly number: number;
-  /** At most {@link routedWordCount}. */
+  /** The command's first arguments, at most {@link routedArgumentCount}. */
   readonly words: readonly Word[];
-  /** See {@link routedArguments}. */
+  /** The arguments as strings; see {@link routedArguments}. */
   readonly args: readonly string[];
   readonly kind: Kind;
-  /** In lower case. The full name has the subcommand too. */
+  /** The command name in lower case. The full name includes the subcommand. */
   readonly name: string;
   readonly fullName: string;
 }
@@ -63,7 +65,7 @@ export class Router {
   private hasJob = false;
   private hasCheckedLogin = false;
   private replyMode: ReplyMode = 'on';
-  /** Whether reads and writes need no look at the state of the connection. */
+  /** Whether reads and writes can be routed without checking the state of the connection. */
   private isPlain = true;
 
   constructor(
@@ -74,7 +76,7 @@ export class Router {
     this.listening = new Listening(routing);
   }
 
-  /** Takes the commands that can leave. */
+  /** Routes the commands that can be sent now. */
   advance(): void {
     const { queue, routing, listening } = this;
     const { dispatcher } = routing;
@@ -92,7 +94,7 @@ export class Router {
     }
   }
 
-  /** Called each second. The commands with which a library connects may have gone to a shard whose keys the client never uses. */
+  /** Called each second to close unused lanes. A library's connection setup may have gone to a shard whose keys the client never uses. */
   tick(): void {
     const { lanes, dispatcher } = this.routing;
     this.listening.tick();
@@ -118,7 +120,7 @@ export class Router {
     );
   }
 
-  /** The hot path. */
+  /** The hot path: routes a plain read or write. */
   private takePlain(number: number): boolean {
     const { queue } = this;
     if (!this.isPlain || queue.kindOf(number) > Kind.Write) return false;
@@ -164,7 +166,7 @@ export class Router {
     return this.listening.isSubscribed && this.routing.lanes.identity.protocol === 2;
   }
 
-  /** The reply to a command that goes to no server. */
+  /** The error for a command that the proxy refuses without contacting a server; null otherwise. */
   private refusalOf({ number, args, kind, name, fullName }: Command): Buffer | null {
     if (this.isOnlySubscriber && kind !== Kind.Subscription && kind !== Kind.Quit && kind !== Kind.Reset) {
       if (name === 'ping' && args.length < 3) return aggregate([bulk('pong'), bulk(args[1] ?? '')]);
@@ -261,7 +263,7 @@ export class Router {
     else if (slot !== NO_SLOT)
       part = new Part(number, slot, isBlocking(kind) ? Company.None : Company.Slots, null);
     else if (isScript(name)) part = new Part(number, MESSAGE_SHARD, Company.None, null);
-    // A command that the proxy does not know may have keys. The node then names its slot.
+    // An unknown command may have keys. In that case the node replies with a redirection to their slot.
     else part = new Part(number, ANY_SHARD, kind === Kind.Read ? Company.Slots : Company.None, null);
     part.isMovable = part.slot === ANY_SHARD && kind !== Kind.Other && kind !== Kind.Write;
     part.callsScript = isScript(name);
@@ -283,12 +285,12 @@ export class Router {
     if (kind === Kind.Exec) return transactions.discard(number, EXEC_WITH_ARGUMENTS);
     if (kind === Kind.ReplyMode || kind === Kind.Caching)
       return transactions.refuse(number, notInTransaction(fullName));
-    // The other shards get such a script before its first call.
+    // SCRIPT LOAD is allowed, because the other shards get the script before its first call.
     if (refusal !== undefined && kind !== Kind.ScriptLoad) return transactions.refuse(number, refusal);
     transactions.add(number, { bytes: this.queue.bytesOf(number), kind }, slotOf(name, args));
   }
 
-  /** The servers always reply, and the proxy drops the replies. */
+  /** Applies CLIENT REPLY in the proxy: the servers always reply, and the proxy drops the replies. */
   private followReplyMode({ number, args, kind }: Command, runs: boolean): void {
     const wasMuted = this.replyMode !== 'on';
     if (this.replyMode === 'skip') this.replyMode = 'on';
@@ -298,7 +300,7 @@ export class Router {
     if (isMuted) this.routing.replies.mute(number);
   }
 
-  /** New lanes have none of the state. */
+  /** Handles RESET by closing the lanes, because new lanes start without any connection state. */
   private reset(job: Job): void {
     const { transactions, listening } = this;
     const { lanes } = this.routing;

@@ -25,7 +25,7 @@ export function cursorTagOf(args: readonly string[]): number {
   return tag <= TAG_COUNT ? tag : 0;
 }
 
-/** The command for the server that has `serverTag`. */
+/** Translates the cursor in a command for the server that has `serverTag`. */
 export function withServerCursor(args: readonly string[], serverTag: number): readonly string[] {
   const tag = cursorTagOf(args);
   if (tag === 0) return args;
@@ -33,7 +33,7 @@ export function withServerCursor(args: readonly string[], serverTag: number): re
   return args.with(index, tag === serverTag ? String(Number(args[index]) % TAG_UNIT) : '0');
 }
 
-/** The reply for the client. */
+/** Adds the server's tag to the cursor in a reply. */
 export function withTaggedCursor(reply: Buffer, serverTag: number): Buffer {
   const match = CURSOR_IN_REPLY.exec(beginningOf(reply));
   const cursor = Number(match?.[1]);

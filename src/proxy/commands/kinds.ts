@@ -43,7 +43,7 @@ export const enum Kind {
   Tunnel,
   /** The line of an HTTP request. A web page can make a browser send commands in the body of one. */
   Http,
-  /** A command for the proxy's own use. */
+  /** A command that only the proxy may send to a server. */
   Reserved,
   /** A blank line or an array without elements. It has no reply. */
   Empty,
@@ -55,11 +55,11 @@ export const enum Kind {
 export const enum Effect {
   /** The command may run twice. */
   None,
-  /** It changes the dataset. The change is replicated, and a replica refuses it. */
+  /** The command changes the dataset. The change is replicated, and a replica refuses the command. */
   Data,
-  /** It publishes a message. The message is replicated, and a replica publishes it too. */
+  /** The command publishes a message. The message is replicated, and a replica accepts the command too. */
   Message,
-  /** It may have effects that are not replicated. */
+  /** The command may have effects that are not replicated. */
   Outside,
 }
 

@@ -11,7 +11,7 @@ import { Effect, effectOf, Kind } from './kinds.js';
  */
 export type Refusal = 'demoted' | 'not yet';
 
-/** EXEC is refused with the reason behind this. */
+/** Matches the prefix before the reason in a refused EXEC or in a bulk error. */
 const DISCARDED = /^(?:-(?:EXECABORT Transaction discarded because of: -?)?|![0-9]+\r\n)/;
 const DEMOTED =
   /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |REDIRECT |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
@@ -19,7 +19,7 @@ const NOT_YET =
   /^(?:LOADING (?:\w+ is loading the dataset in memory|This member has not got )|NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to |MISCONF (?:Errors writing|An fsync|\w+ is configured))/;
 const READ_ONLY_SCRIPT = /^(?:evalsha|fcall)_ro$/i;
 
-/** The refusal that the text of a reply names. For a script the text is no proof; see {@link RefusalJudge}. */
+/** The refusal that the text of a reply names. For a script the text is no proof; see {@link RefusalClassifier}. */
 export function refusalOf(reply: Buffer): Refusal | null {
   const text = beginningOf(reply);
   const prefix = DISCARDED.exec(text);
@@ -29,12 +29,15 @@ export function refusalOf(reply: Buffer): Refusal | null {
   return NOT_YET.test(reason) ? 'not yet' : null;
 }
 
-/** A blocked pop waits before its effect. An administrative command or MIGRATE waits after it, so this refusal proves nothing. */
+/**
+ * Whether a command may have taken effect despite this refusal. A blocked pop waits before its effect, but an administrative command or
+ * MIGRATE waits after it.
+ */
 export function mayFollowEffect(kind: Kind, refusal: Buffer): boolean {
   return effectOf(kind) === Effect.Outside && beginningOf(refusal).startsWith('-UNBLOCKED ');
 }
 
-/** Whether the master's disk fails, and it has no replica that could take over. Then nothing is worth waiting for. */
+/** Whether the master's disk is failing, and it has no replica that could take over. Waiting is then pointless. */
 export function isLastingRefusal(reply: Buffer, report: RoleReport | null): boolean {
   const isAlone = report?.role === 'master' && report.replicas.length === 0;
   return isAlone && beginningOf(reply).replace(DISCARDED, '').startsWith('MISCONF ');
@@ -50,13 +53,15 @@ export function isUnconfirmed(reply: Buffer): boolean {
   return beginningOf(reply).startsWith('-UNCONFIRMED The outcome is unknown: too few replicas');
 }
 
-/** A refusal that a session has marked, in the form that a client expects. Other replies stay as they are. */
+/** Converts a refusal that a session has marked to the form that a client expects. Other replies stay as they are. */
 export function asSimpleError(reply: Buffer): Buffer {
   if (!isMarked(reply)) return reply;
   return Buffer.concat([Buffer.from('-'), reply.subarray(reply.indexOf('\n') + 1)]);
 }
 
-/** A script cannot make a bulk error. So a master gives this type to the refusal of a script that has had no effect. */
+/**
+ * Whether the master has marked a script's refusal as having had no effect. It uses a bulk error for that, which a script cannot produce.
+ */
 function isMarked(reply: Buffer): boolean {
   return (reply[0] as ReplyType) === ReplyType.BulkError;
 }

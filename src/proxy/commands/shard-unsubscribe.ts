@@ -6,7 +6,7 @@
 import type { BytesSet } from '../../base/resp/bytes-map.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 
-/** Null for any other command. The router sends one SUNSUBSCRIBE for each channel. */
+/** The channel of a SUNSUBSCRIBE; null for any other command. The router sends one SUNSUBSCRIBE for each channel. */
 export function unsubscribedChannelOf(command: Buffer): string | null {
   const args = argumentsOf(command, 3);
   return args.length === 2 && args[0] === 'sunsubscribe' ? args[1] : null;

@@ -1,6 +1,6 @@
 /**
- * A blocked XREAD is sent again after a break, a failover or a move of its slot. `$` and `+` would then mean a later place, and the client
- * would miss entries. So the proxy first asks for the end of each such stream, and sends an id in their place.
+ * A blocked XREAD is resent after a broken link, a failover or a slot move. `$` and `+` would then mean a later position, and the client
+ * would miss entries. So the proxy first looks up the last id of each such stream, and sends that id instead.
  */
 import { isWord } from '../../base/resp/ascii.js';
 import { elementsOf, isErrorReply } from '../framing/reply-scanner.js';
@@ -8,8 +8,8 @@ import type { CommandQueue } from '../state/command-queue.js';
 import { Kind } from './kinds.js';
 
 /**
- * A later answer has waited for a server, and other clients may have added entries meanwhile. A quicker one is like the command's own way
- * to the server, and is not worth a further round trip.
+ * A lookup slower than this has waited for a server, so other clients may have added entries meanwhile. A faster one is no different from
+ * the command's own trip to the server, and is not worth a further round trip.
  */
 const USUAL_ROUND_TRIP_MS = 20;
 const LAST_SEQUENCE = '18446744073709551615';
@@ -25,11 +25,13 @@ export interface EndQuestion {
 }
 
 export interface EndAsker {
-  /** A Vedette server is asked with XREAD, which needs no further right. Redis 7.0 lacks its `+`, and 7.4 may hide the last entry. */
+  /**
+   * A Vedette server is queried with XREAD, which needs no further permission. Redis 7.0 lacks its `+`, and 7.4 may hide the last entry.
+   */
   readonly isVedette: boolean;
-  /** How long the command has been due; 0 if its place is only decided by the server. */
+  /** How long the command has been waiting for its turn at a server; 0 if only the server decides its position. */
   waitedMs(): number;
-  /** Sends each question to the server of its key. Does not call back if the command has failed. */
+  /** Sends each request to the server of its key. Does not call back if the command has failed. */
   ask(questions: readonly EndQuestion[], then: (replies: readonly Buffer[]) => void): void;
 }
 
@@ -44,12 +46,15 @@ export function streamEndsIn(args: readonly string[]): StreamEnd[] {
     .filter(({ idIndex }) => args[idIndex] === '$' || args[idIndex] === '+');
 }
 
-/** Whether an XREAD could miss entries if it were sent again. That is so if the server has not told the end of a stream. */
+/** Whether an XREAD could miss entries if it were resent, because the last id of one of its streams is unresolved. */
 export function hasOpenEnd(args: readonly string[]): boolean {
   return streamEndsIn(args).some(({ idIndex }) => args[idIndex] === '$');
 }
 
-/** Whether a command in flight before an XREAD may add to one of its streams. Such an entry is not new, however late it is added. */
+/**
+ * Whether a command in flight before an XREAD may add to one of its streams. The XREAD must not treat such an entry as new, however late it
+ * is added.
+ */
 export function followsOwnEntry(queue: CommandQueue, number: number, args: readonly string[]): boolean {
   const ends = streamEndsIn(args);
   for (let earlier = queue.head; earlier < number; earlier++) {
@@ -61,7 +66,10 @@ export function followsOwnEntry(queue: CommandQueue, number: number, args: reado
   return false;
 }
 
-/** @param then gets the command with ids. A stream whose question has failed keeps its sign, so that XREAD gives its own error. */
+/**
+ * Replaces `$` and `+` in an XREAD with ids.
+ * @param then receives the command with ids. A stream whose lookup has failed keeps its sign, so that XREAD returns its own error.
+ */
 export function resolveStreamEnds(
   args: readonly string[],
   asker: EndAsker,
@@ -87,7 +95,7 @@ export function resolveStreamEnds(
     }
     const waitedMs = asker.waitedMs();
     if (waitedMs < USUAL_ROUND_TRIP_MS || filled.length === 0) return then(resolved);
-    // The ids that a server makes have its time, so they tell which entries are newer than the command.
+    // Generated ids contain the server's time, so they show which entries are newer than the command.
     asker.ask([{ key: ends[0].key, args: ['TIME'] }], ([time]) => {
       const [seconds, microseconds] = isErrorReply(time) ? [] : elementsOf(time).map(textIn).map(Number);
       const nowMs = seconds * 1000 + microseconds / 1000;

@@ -3,7 +3,7 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { parseDouble } from '../../base/resp/numbers.js';
 import { blockTimeoutIndex } from './names.js';
 
-/** A timeout of 0 means for ever, and servers round very short ones to 0. */
+/** The lowest timeout that is sent, because 0 means forever, and servers round very short ones to 0. */
 const SHORTEST_TIMEOUT_MS = 10;
 
 export function withRemainingTimeout(args: readonly string[], elapsedMs: number): readonly string[] {

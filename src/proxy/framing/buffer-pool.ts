@@ -22,7 +22,7 @@ export class BufferPool {
   private readonly inUse = new WeakMap<ArrayBufferLike, SharedBuffer>();
   /** Views of a queue stay valid within a turn, so a buffer is reused only after the turn in which it was freed. */
   private readonly freed: Buffer[] = [];
-  /** The oldest is first. */
+  /** The free buffers, oldest first. */
   private readonly spares: Spare[] = [];
   private spareBytes = 0;
   private ticks = 0;

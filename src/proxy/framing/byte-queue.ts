@@ -5,7 +5,7 @@ import type { BufferPool } from './buffer-pool.js';
 
 const NO_BYTES = allocateBytes(0);
 const FIRST_CAPACITY_BYTES = 1024;
-/** An empty queue gives a buffer above this size back at once. Other buffers stay until {@link ByteQueue.trim}. */
+/** An empty queue frees a buffer above this size immediately. Other buffers stay until {@link ByteQueue.trim}. */
 const REUSED_CAPACITY_BYTES = 1024 * 1024;
 /** Room for what follows a large string: the options of its command, or the notices after a reply. */
 const TRAILING_BYTES = 1024;
@@ -13,7 +13,7 @@ const TRAILING_BYTES = 1024;
 /** The memory that all queues of a proxy have allocated. */
 export interface MemoryAccount {
   usedBytes: number;
-  /** Up to this use, a large string gets its memory as soon as its length is known. */
+  /** Up to this total use, a large string is allocated as soon as its length is known. */
   readonly plentyBytes?: number;
   readonly pool?: BufferPool;
 }
@@ -24,7 +24,7 @@ export class ByteQueue {
   start = 0;
   end = 0;
   private capacity = 0;
-  /** Set for a buffer of the pool. Outputs hold it while their connections send from it. */
+  /** Set if the buffer is from the pool. Outputs hold it while their connections send from it. */
   private shared: SharedBuffer | null = null;
 
   constructor(private readonly account: MemoryAccount) {}
@@ -40,12 +40,12 @@ export class ByteQueue {
     this.end += length;
   }
 
-  /** So many bytes are about to be added. Growing in steps would copy them several times. */
+  /** Reserves room for bytes that are about to be added, because growing in steps would copy them several times. */
   expect(missingBytes: number): void {
     const { account } = this;
     const neededBytes = this.length + missingBytes + TRAILING_BYTES;
     if (this.end + missingBytes <= this.capacity || account.pool === undefined) return;
-    // A queue of many large strings grows by a factor.
+    // A queue with many large strings grows geometrically instead.
     if (neededBytes < account.pool.minSharedBytes || missingBytes < this.length / 2) return;
     if (account.usedBytes + neededBytes <= (account.plentyBytes ?? 0)) this.moveToNew(neededBytes);
   }

@@ -75,7 +75,7 @@ export class CommandScanner extends Scanner {
   }
 }
 
-/** The arguments of one whole command that the scanner has accepted. */
+/** The arguments of one complete command that the scanner has accepted. */
 export function argumentsOf(command: Buffer, limit = Infinity): string[] {
   return wordsOf(command, limit, Infinity) as string[];
 }

@@ -11,7 +11,7 @@ export class ElementStarts {
   /** @param onElement called at the end of each element */
   constructor(private readonly onElement: (index: number, beginning: Buffer) => void) {}
 
-  /** Takes the next piece after the array's header. A piece ends where a {@link ReplyScanner} has stopped. */
+  /** Adds the next piece after the array's header. A piece ends where a {@link ReplyScanner} has stopped. */
   add(bytes: Buffer, start: number, end: number): void {
     for (let at = start; at < end;) {
       const next = this.scanner.scan(bytes, at, end);

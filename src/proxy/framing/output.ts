@@ -8,12 +8,12 @@ import { ByteQueue, type MemoryAccount } from './byte-queue.js';
 /** A connection may keep a buffer that is up to so many times as large as the bytes that it has to send. */
 const MAX_HELD_FACTOR = 4;
 
-/** The place for a client's replies. */
+/** The destination of a client's replies. */
 export type ReplyOutput = Pick<Output, 'add' | 'flush'>;
 
 export class Output {
   private readonly copied: ByteQueue;
-  /** The last range. It follows the copied bytes. */
+  /** The buffer of the last added range, which is not copied yet and follows the copied bytes. */
   private source: Buffer | null = null;
   private start = 0;
   private end = 0;

@@ -90,7 +90,7 @@ export class ReplyScanner extends Scanner {
   }
 }
 
-/** The elements of an array, as views. Of an array whose end is missing, the elements that are whole. */
+/** The elements of an array, as views. For a truncated array, only the complete elements. */
 export function elementsOf(array: Buffer): Buffer[] {
   const scanner = new ReplyScanner();
   const elements: Buffer[] = [];

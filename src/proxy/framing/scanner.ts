@@ -1,7 +1,7 @@
 /** The common part of the scanners, which find the ends of commands and replies without making strings or objects. */
 import { SAFE_DIGITS } from '../../base/resp/numbers.js';
 
-/** Results of a scan, in the place of a position. */
+/** The results that a scan returns instead of a position. */
 export const INCOMPLETE = -1;
 export const INVALID = -2;
 

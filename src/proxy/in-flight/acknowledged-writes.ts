@@ -1,7 +1,7 @@
 /**
- * Knows which master has the writes that a client has got replies for. Another master, or a restarted one, serves the client only
- * if a session, durable mode or its replication history shows that it has them too. Otherwise the client is disconnected, as a
- * direct one would be, so one connection never sees its own write undone.
+ * Tracks which master has the writes that were acknowledged to a client. Another master, or a restarted one, serves the client only if a
+ * session, durable mode or its replication history proves that it has them too. Otherwise the client is disconnected, as a direct one would
+ * be, so one connection never sees its own write undone.
  */
 import type { Term, WatchedServer } from '../servers/watched-server.js';
 
@@ -11,15 +11,15 @@ interface Master {
 }
 
 export class AcknowledgedWrites {
-  /** Null without writes. */
+  /** The server that has the client's writes; null without writes. */
   private server: WatchedServer | null = null;
   private term: Term | null = null;
-  /** The server's last check before the reply to the last write. */
+  /** The number of the server's last periodic check before the reply to the last write. */
   private check = 0;
-  /** An offset at or beyond that write; null until it is looked up. */
+  /** A replication offset at or beyond the last write; null until it is looked up. */
   private offset: number | null = null;
 
-  /** The client has just got the reply to a write. */
+  /** Records that the client has just received the reply to a write. */
   note({ server, term }: Master): void {
     this.server = server;
     this.term = term;
@@ -27,7 +27,7 @@ export class AcknowledgedWrites {
     this.offset = null;
   }
 
-  /** A master has shown that it has all writes. */
+  /** Records that a master has proved to have all writes of the client. */
   moveTo(master: Master): void {
     const isNew = master.term !== this.term;
     this.note(master);
@@ -38,23 +38,23 @@ export class AcknowledgedWrites {
     this.server = this.term = null;
   }
 
-  /** Whether this master would have to show that it has the writes. */
+  /** Whether this master still has to prove that it has the client's writes. */
   areInDoubtAt(server: WatchedServer, term = server.term): boolean {
     return this.server !== null && term !== this.term && !(this.server.isDurable && server.isDurable);
   }
 
-  /** Called each second, because the history keeps only the latest offsets. */
+  /** Looks up the offset of the last write. Called each second, because the history keeps only the latest offsets. */
   tick(): void {
     this.offset ??= this.term?.history.offsetAfter(this.check) ?? null;
   }
 
-  /** The master may be replaced soon, and its next periodic check could include writes from after that. */
+  /** Requests the master's offset now, because it may be replaced soon, and its next periodic check could include later writes. */
   askForOffset(): void {
     if (this.server?.isDurable === false && this.server.checkCount === this.check)
       this.server.recheck(() => undefined);
   }
 
-  /** Calls back, possibly at once, with whether this master is known to have the writes. */
+  /** Calls back, possibly immediately, with whether this master is known to have the client's writes. */
   verifyAt(master: Master, callback: (hasWrites: boolean) => void): void {
     const { server, term } = this;
     if (server === null || term === null || term === master.term) return callback(true);
@@ -66,7 +66,7 @@ export class AcknowledgedWrites {
       callback(hasWrites);
     };
     this.tick();
-    // After a switchover the former master can still tell its offset.
+    // After a switchover the former master can still report its offset.
     const mayTell = server.term === term && server.report !== null && !server.isSilent;
     if (this.offset === null && mayTell && this.areInDoubtAt(master.server, master.term))
       server.recheck(decide);

@@ -7,7 +7,7 @@
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { argumentsOf } from '../framing/command-scanner.js';
 
-/** A process that has ended sooner after it has called a command slow was probably killed from outside. */
+/** A process that exits sooner than this after reporting a slow command was probably killed from outside. */
 const LEAST_FATAL_RUN_MS = 1500;
 
 /** The reads whose time does not grow with the data. */
@@ -17,23 +17,23 @@ const QUICK_READS: ReadonlySet<string> = new Set(
    info role`.split(/\s+/),
 );
 
-/** A server's word about the command that it is running for a link. */
+/** A server's report of the command that it is running for a link. */
 export interface RunningCommand {
-  /** In lower case. */
+  /** The command name in lower case. */
   readonly name: string;
-  /** It is one of the commands before this number. */
+  /** The running command is one of those before this number. */
   readonly sentEnd: number;
-  /** When the server has called it slow; null if the command is known for another reason. */
+  /** When the server reported the command as slow; null if it is known for another reason. */
   readonly slowSinceMs: number | null;
 }
 
-/** The commands before `end` that are not sent again: those of this name, or without a name all that may be slow. */
+/** The commands before `end` that are not resent: those with this name, or without a name all that may be slow. */
 export interface Blame {
   readonly end: number;
   readonly name: string | null;
 }
 
-/** @param hasServerEnded the other side has ended the link, and not the proxy */
+/** @param hasServerEnded the server has closed the link, and not the proxy */
 export function blameFor(
   running: RunningCommand | null,
   hasServerEnded: boolean,
@@ -45,7 +45,7 @@ export function blameFor(
   return isAccident ? null : { end: sentEnd, name };
 }
 
-/** @param mayBeSlow whether the kind of the command works on data, and does not wait for them */
+/** @param mayBeSlow whether the command works on data, and does not block waiting for data */
 export function isBlamed(blame: Blame | null, number: number, command: Buffer, mayBeSlow: boolean): boolean {
   if (blame === null || number >= blame.end) return false;
   const name = commandNameOf(command);

@@ -1,6 +1,6 @@
 /**
- * Decides what happens to the commands that had no reply when their link ended. The promise "never twice" is kept here: a command is
- * sent again only if it has no effect, or if a fact proves that it did not run. These functions are pure.
+ * Decides what happens to the commands that had no reply when their link ended. The at-most-once guarantee is enforced here: a command is
+ * resent only if it has no effect, or is proven not to have run. Pure.
  */
 import { Effect, endsTransaction, isQueued, Kind } from '../commands/kinds.js';
 import { beginningOf, isErrorReply } from '../framing/reply-scanner.js';
@@ -20,20 +20,20 @@ export type Fact =
   | { readonly is: 'answered'; readonly reply: Buffer }
   /** The server did not execute it, and a later attempt may succeed. */
   | { readonly is: 'refused'; readonly reply: Buffer }
-  /** It has run, and its reply is lost. */
+  /** The command has run, and its reply is lost. */
   | { readonly is: 'executed' }
-  /** It has had no effect, and its reply does not depend on the commands after it. */
+  /** The command has had no effect, and its reply does not depend on the commands after it. */
   | { readonly is: 'repeatable' }
   | { readonly is: 'not run' }
   | { readonly is: 'unknown' }
-  /** It has its reply already, from the proxy or from an earlier link. */
+  /** The command already has a reply, from the proxy or from an earlier link. */
   | { readonly is: 'settled' };
 
 export interface CommandInFlight {
   readonly kind: Kind;
   readonly effect: Effect;
   readonly fact: Fact;
-  /** It may be the reason why the server was lost (blame.ts). */
+  /** The command may have stalled or crashed the server (blame.ts). */
   readonly isBlamed?: boolean;
 }
 
@@ -47,10 +47,10 @@ interface Unit {
   readonly effect: Effect;
 }
 
-/** An EXEC with such a reply has executed nothing. */
+/** The replies of an EXEC that has executed nothing. */
 const NOT_EXECUTED = /^(?:-EXECABORT |\*-1\r|_\r)/;
 
-/** @param openEffect that of the transaction which was being queued before the first command; null without one */
+/** @param openEffect the effect of the transaction that was being queued before the first command; null without one */
 export function decideFates(commands: readonly CommandInFlight[], openEffect: Effect | null): Fate[] {
   const units = unitsOf(commands, openEffect);
   const hasWritten = ({ last, effect }: Unit, is: Fact['is']): boolean =>
@@ -75,7 +75,7 @@ export function decideFates(commands: readonly CommandInFlight[], openEffect: Ef
         fate = isBroken ? 'again' : fateBeforeWrite(command, index === last && index < answeredEnd);
       else
         fate = isRepeating || command.fact.is !== 'answered' ? 'again' : replyOf(command, command.fact.reply);
-      // The rest of a transaction follows its first command that is sent again.
+      // Once one command of a transaction is resent, all its later ones are too.
       isBroken ||= fate === 'again';
       isRepeating ||= fate === 'again' && index >= fixedEnd;
       fates.push(fate);
@@ -107,7 +107,7 @@ function finalReply({ kind, fact }: CommandInFlight, isLast: boolean): Buffer {
   return isQueued(kind) ? QUEUED : OK;
 }
 
-/** @param isWriteAnswered the client gets the reply of the later write, so a read that saw that write would be a false reply */
+/** @param hasWriteReply the client gets the reply of the later write, so a resent read that saw that write would return a wrong result */
 function fateBeforeWrite(command: CommandInFlight, isWriteAnswered: boolean): Fate {
   const { kind, fact } = command;
   if (fact.is === 'answered' || fact.is === 'refused') return replyOf(command, fact.reply);
@@ -151,8 +151,9 @@ function unitsOf(commands: readonly CommandInFlight[], openEffect: Effect | null
 }
 
 /**
- * The replies to commands that are given up without having run. MULTI and WATCH succeed, or the commands after them would run without
- * their protection. Their EXEC fails if it has to. CLIENT REPLY succeeds, or the client would get replies that it does not expect.
+ * The replies to commands that are failed without having run. MULTI and WATCH succeed, because otherwise the commands after them would run
+ * unprotected; their EXEC fails if necessary. CLIENT REPLY succeeds, because otherwise the client would get replies that it does not
+ * expect.
  */
 export function failuresOf(kinds: readonly Kind[], startsInTransaction: boolean, error: Buffer): Buffer[] {
   let isInTransaction = startsInTransaction;

@@ -1,4 +1,7 @@
-/** Collects the facts about the commands in flight from a link and from a session, and puts their fates (fates.ts) into the queue. */
+/**
+ * Settles the commands that were in flight on a lost link: collects what the link and the session know about each, and applies the
+ * resulting dispositions (fates.ts) to the queue.
+ */
 import { Effect, effectOf, endsTransaction, Kind } from '../commands/kinds.js';
 import {
   asSimpleError,
@@ -22,20 +25,20 @@ export interface LostLink {
   readonly term: Term;
   /** The commands from this number on were not sent. */
   readonly sentEnd: number;
-  /** Its replies from the first refusal on, by the number of the command. */
+  /** The link's replies from the first refusal on, by command number. */
   readonly replies: ReadonlyMap<number, Buffer>;
-  /** The numbers of the EXECs in whose place DISCARD was sent. */
+  /** The numbers of the EXECs that were replaced by DISCARD. */
   readonly discarded: ReadonlySet<number>;
-  /** Whether its server marked the refusals of scripts. */
+  /** Whether the link's server marked the refusals of scripts. */
   readonly marksRefusals: boolean;
   readonly blame: Blame | null;
 }
 
-/** A master's answer about the session that had the commands. */
+/** A master's report on the session that carried the commands. */
 export interface SessionReport {
-  /** That of the master which opened the session. */
+  /** The incarnation of the master that opened the session. */
   readonly term: Term;
-  /** The session has got the commands before this number. */
+  /** The commands before this number were sent in the session. */
   readonly sentEnd: number;
   /** The commands from this number on have not run; null if the master does not know the session. */
   readonly executedEnd: number | null;
@@ -46,7 +49,7 @@ export interface SessionReport {
 export interface Evidence {
   readonly link: LostLink | null;
   readonly session: SessionReport | null;
-  /** That of the next link; null if there is none. */
+  /** The server incarnation of the next link; null if there is none. */
   readonly nextTerm: Term | null;
 }
 
@@ -118,7 +121,7 @@ function changesIdentity(kind: Kind): boolean {
 
 function commandsInFlight({ queue, state, refusals }: Conversation, evidence: Evidence): CommandInFlight[] {
   const { link, session, nextTerm } = evidence;
-  // Without the server's word only the end of its term shows that it was lost.
+  // If the server has named no command, commands are blamed only if its incarnation has ended.
   const blame = link === null || (link.blame?.name === null && nextTerm === link.term) ? null : link.blame;
   const end = Math.max(link?.sentEnd ?? 0, session?.sentEnd ?? 0);
   const commands: CommandInFlight[] = [];
@@ -160,25 +163,25 @@ function mayBeSlow(kind: Kind): boolean {
 
 interface SentCommand {
   readonly number: number;
-  /** Its place in the queue. */
+  /** The command's index in the queue. */
   readonly index: number;
   readonly kind: Kind;
   readonly command: Buffer;
   readonly isScript: boolean;
-  /** All its effects are replicated. Those of an EXEC are the effects of its transaction. */
+  /** Whether all effects of the command are replicated. Those of an EXEC are the effects of its transaction. */
   readonly isReplicated: boolean;
 }
 
 function factOf(sent: SentCommand, { link, session, nextTerm }: Evidence, refusals: RefusalJudge): Fact {
   const { number, index, kind } = sent;
   const judge = (reply: Buffer, source: LostLink | SessionReport): Fact => {
-    // DISCARD was sent in the place of this EXEC.
+    // This EXEC was replaced by DISCARD.
     if (kind === Kind.Exec && reply.equals(OK)) return { is: 'repeatable' };
     // A session always marks them.
     const marksRefusals = 'executedEnd' in source || source.marksRefusals;
     const refusal = refusals.refusalTo(kind, sent.command, reply, marksRefusals);
     if (refusal !== null && mayFollowEffect(kind, reply)) return { is: 'unknown' };
-    // A server that was master all the time has not refused anything. The script has made this error itself.
+    // A server that has stayed master has refused nothing, so the script has produced this error itself.
     const isOwnError = sent.isScript && refusal === 'demoted' && nextTerm === source.term;
     const isInterrupted = kind === Kind.BlockingWrite && beginningOf(reply).startsWith('-UNBLOCKED ');
     const isRefused = (refusal !== null && !isOwnError) || isInterrupted;

@@ -1,8 +1,8 @@
 /**
- * The commands that have waited for a server which was then lost. If their client has closed its side, they go to no other server:
- * it has probably given up, and has sent them again on a new connection or reported a failure.
+ * The commands that were waiting for a server when it was lost. If their client has closed its side, they go to no other server, because it
+ * has probably given up, and has resent them on a new connection or reported a failure.
  *
- * A client that only sends and closes looks the same. So its commands go on after a hand-over, and on a new link to the same server.
+ * A fire-and-forget client looks the same, so its commands still run after a switchover, and on a new link to the same server.
  *
  * A half-closed client still gets the replies to the commands that have run.
  */
@@ -21,7 +21,7 @@ export class StrandedCommands {
     this.end = queue.tail;
   }
 
-  /** Called at the end of a link. Returns null if no command waits, or if the server was left in order. */
+  /** Called when a link ends. Returns null if no command is waiting, or if the link was closed gracefully. */
   static on({ link, isDrained }: Leg, isPreparing: boolean, queue: CommandQueue): StrandedCommands | null {
     const { report, isSilent } = link.server;
     const refusal = link.reader.refused?.replies.get(queue.head);
@@ -37,7 +37,7 @@ export class StrandedCommands {
     return this.queue.head >= this.end;
   }
 
-  /** Whether this link would take one of them to another server. */
+  /** Whether this link would carry a stranded command to another server. */
   wouldMoveWith({ link }: Leg): boolean {
     return link.term !== this.term && this.queue.sent < this.end;
   }

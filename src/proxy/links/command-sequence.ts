@@ -8,7 +8,7 @@ import { NO_TAG, tagOf } from '../../base/resp/reply-tags.js';
 import type { CommandQueue } from '../state/command-queue.js';
 
 export interface OwnCommand {
-  /** How many of the client's commands precede it in the session. */
+  /** How many of the client's commands precede this one in the session. */
   readonly clientCount: number;
   readonly tag: number;
 }
@@ -24,7 +24,7 @@ export class CommandSequence {
   /** The number in the queue of the client's first command. It is set when the session has opened. */
   firstInQueue = 0;
   private clientCount = 0;
-  /** The proxy's own commands after the last answered command, oldest first. */
+  /** The proxy's internal commands after the last command with a reply, oldest first. */
   private readonly own: OwnCommand[] = [];
   /** The lengths of the commands that were sent in another form, by their numbers in the queue. */
   private rewrittenBytes: Map<number, number> | null = null;
@@ -63,7 +63,10 @@ export class CommandSequence {
     return command;
   }
 
-  /** The entry stays if an earlier command of the client was refused, because that one still counts as unanswered. */
+  /**
+   * Handles the reply to an internal command. Its entry stays if an earlier client command was refused, because that one still awaits a
+   * reply.
+   */
   onOwnAnswered(command: OwnCommand): void {
     if (command === this.own[0] && command.clientCount <= this.answeredCount) this.own.shift();
   }
@@ -76,7 +79,7 @@ export class CommandSequence {
     return tagOf(this.last - (this.clientCount - count) - this.countOwnAfter(count), lengthBytes);
   }
 
-  /** The commands after {@link lastAnswered}, in the order in which they were sent. */
+  /** The commands after {@link lastReplied}, in the order in which they were sent. */
   unanswered(): UnansweredCommand[] {
     const { own, answeredCount } = this;
     const commands: UnansweredCommand[] = [];

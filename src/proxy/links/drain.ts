@@ -1,11 +1,11 @@
-/** Waits for the outstanding replies of a link that is held or left. */
+/** Waits for the outstanding replies of a link that is on hold or being closed. */
 import type { Timer } from '../../base/platform/platform.js';
 import { Kind } from '../commands/kinds.js';
 import type { Conversation } from '../state/conversation.js';
 import type { Leg } from './leg.js';
 
 const STEP_MS = 50;
-/** A server that is left has this long for each of the outstanding replies. */
+/** A server that the client is leaving has this long for each outstanding reply. */
 const PATIENCE_MS = 1000;
 
 export class Drain {
@@ -25,13 +25,13 @@ export class Drain {
     });
   }
 
-  /** Ends a blocking command, which would keep the client at the server. Gives up a server that does not answer. */
+  /** Interrupts a blocking command, which would keep the client at the server, and abandons a server that does not respond. */
   step(): void {
     const { leg } = this;
     const { queue, context } = this.conversation;
     const { blockedKind } = leg.sender;
     const nowMs = context.platform.clock.monotonicMs();
-    // The command may not have reached the server yet, so this is repeated.
+    // The interrupt is repeated, because the command may not have reached the server yet.
     if (blockedKind === Kind.BlockingWrite) leg.interrupt();
     if (queue.head !== this.head || this.client.isSlow) {
       this.head = queue.head;

@@ -1,6 +1,6 @@
 /**
- * Follows the end of a link. The server must confirm its role before it gets another link. If it is still the same process in the
- * same role, it may have ended the link on purpose (verdicts.ts).
+ * Finds out why a link has ended. The server must confirm its role before it gets another link. If it is still the same process in the same
+ * role, it may have closed the link on purpose (verdicts.ts).
  */
 import type { Conversation } from '../state/conversation.js';
 import type { Leg } from './leg.js';
@@ -11,8 +11,8 @@ export class Inquiry {
   private readonly endedAtMs: number;
 
   /**
-   * @param ending null if the proxy has ended the link itself
-   * @param onResult gets the reason why the client must end too; null if it goes on
+   * @param disconnect null if the proxy has closed the link itself
+   * @param onResult receives the reason why the client must be disconnected too; null if it continues
    */
   constructor(
     private readonly conversation: Conversation,

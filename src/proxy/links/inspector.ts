@@ -1,6 +1,6 @@
 /**
- * Asks a server for its view of the links of clients, on the proxy's own connection: a Vedette server with SESSION LINKS, others with
- * CLIENT LIST. The questions of all clients go together.
+ * Queries a server for the status of clients' links, on the proxy's control connection: a Vedette server with SESSION LINKS, others with
+ * CLIENT LIST. The requests of all clients are batched.
  */
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { ProxyContext } from '../context.js';
@@ -8,10 +8,10 @@ import type { Term, WatchedServer } from '../servers/watched-server.js';
 import type { Sighting, Testimony } from './verdicts.js';
 
 const IDS_AT_ONCE = 1000;
-/** No connection has this id. */
+/** An id that no connection has. */
 const NO_ID = Number.MAX_SAFE_INTEGER;
 const COUNT_INTERVAL_MS = 5000;
-/** Events that are this close together are taken for one. */
+/** Events that are this close together are treated as one. */
 const SAME_MOMENT_MS = 1000;
 const DISCONNECTIONS =
   /^(?:cmdstat_(?:client\|kill|acl\|(?:deluser|setuser|load)):calls=|evicted_clients:|client_\w+_limit_disconnections:)\d+/gm;
@@ -23,7 +23,7 @@ interface Question {
 
 const inspectors = new WeakMap<Term, Inspector>();
 
-/** The inspector of a server's present process. Ids mean nothing to another one. */
+/** The inspector of a server's current process. Client ids mean nothing to another process. */
 export function inspectorOf(context: ProxyContext, server: WatchedServer): Inspector {
   const inspector = inspectors.get(server.term) ?? new Inspector(context, server);
   inspectors.set(server.term, inspector);
@@ -45,7 +45,7 @@ export class Inspector {
     private readonly server: WatchedServer,
   ) {}
 
-  /** Keeps the count of a stock server's disconnections fresh, so that a change can be dated. */
+  /** Refreshes a stock server's count of disconnections, so that a change can be dated. */
   refresh(): void {
     if (this.nowMs() - this.countedAtMs < COUNT_INTERVAL_MS) return;
     this.countedAtMs = this.nowMs();
@@ -60,7 +60,7 @@ export class Inspector {
     this.askNext();
   }
 
-  /** Collects what the server can tell about a link that has just ended. */
+  /** Collects what the server knows about a link that has just ended. */
   testify(
     id: number | null,
     createdAtMs: number,
@@ -126,7 +126,7 @@ export class Inspector {
     });
   }
 
-  /** Calls back when statistics that were asked for after this call have arrived. */
+  /** Calls back when statistics that were requested after this call have arrived. */
   private count(callback: () => void): void {
     this.waitingForCount.push(callback);
     this.countNext();
@@ -153,7 +153,7 @@ export class Inspector {
   }
 }
 
-/** The server does not know the command, or does not permit it. */
+/** Whether the server does not know the command, or does not permit it. */
 function isDenial(reply: Reply): reply is ReplyError {
   return reply instanceof ReplyError && (reply.code === 'ERR' || reply.code === 'NOPERM');
 }

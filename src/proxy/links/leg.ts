@@ -1,4 +1,4 @@
-/** One link with the parts that live and end with it. Nothing here refers to another link of the client. */
+/** One link of a client to a server, with the components that live and end with it. Nothing here refers to another link of the client. */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import { Kind } from '../commands/kinds.js';
@@ -47,7 +47,7 @@ export class Leg {
     this.inspector.refresh();
     this.watch = new LinkWatch(this.link, this.inspector, () => {
       context.log.notice(`The link of the client ${conversation.name} to ${server.name} is dead`);
-      // The server may not learn of the end, and would give the next element to this link.
+      // Interrupt a blocked pop, because the server may not notice the close, and would give the next element to this link.
       if (this.sender.blockedKind === Kind.BlockingWrite) this.interrupt();
       this.link.giveUp('the link is dead');
       this.link.carrier?.suspect();
@@ -60,7 +60,7 @@ export class Leg {
     return this.link.reader.refused !== null;
   }
 
-  /** Whether all commands that were sent have their whole replies. */
+  /** Whether all commands that were sent have their complete replies. */
   get isDrained(): boolean {
     const { queue } = this.conversation;
     return queue.head === queue.sent && !this.link.isStreaming;
@@ -85,7 +85,7 @@ export class Leg {
     }
   }
 
-  /** Called while a large command arrives and none is in flight. */
+  /** Checks whether the client is logged in. Called while a large command arrives and none is in flight. */
   checkLogin(): void {
     const { queue, state } = this.conversation;
     if (this.hasCheckedLogin || state.login !== null || this.session.isAttached) return;
@@ -93,7 +93,7 @@ export class Leg {
     this.sender.ping((reply) => queue.refuseWithoutLogin(reply));
   }
 
-  /** Ends the blocking command with an error, which proves that it has taken nothing. */
+  /** Ends the blocking command with an error, which proves that it has popped nothing. */
   interrupt(): void {
     const { link } = this;
     if (link.clientId === null || this.isOrphaned) return;
@@ -114,7 +114,7 @@ export class Leg {
     if (expected === null && watch.quietTicks > 0 && isListening(this.conversation)) sender.ping();
   }
 
-  /** A server is stuck in a command, and cannot say so itself. It may be one of this link. */
+  /** Handles a member's report that its server is stuck in a command, which may be one of this link. */
   noteStall(server: HostAndPort, { command, clientId, client }: StalledCommand): void {
     const { link, conversation } = this;
     // The reply with the link's id may be stuck behind the command.
@@ -129,7 +129,7 @@ export class Leg {
   }
 
   /**
-   * The facts that decide about the commands in flight; null if there are none.
+   * What is known about the commands in flight when the link ends; null if there are none.
    * @param suspectEnd the commands before this number were in flight when another server was lost
    */
   remains(cause: EndCause, suspectEnd: number): LostLink | null {

@@ -1,6 +1,6 @@
 /**
- * Prepares a new link for a client, in steps: check the server's protection, log in, settle the commands that were in flight, verify
- * that the server has the client's writes, and make the state of the connection again. A step that has nothing to do takes no time.
+ * Prepares a new link for a client, in steps: check the server's protected mode, log in, settle the commands that were in flight, verify
+ * that the server has the client's writes, and restore the state of the connection. A step that has nothing to do takes no time.
  */
 import { PROXY_PING } from '../../base/resp/observers.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
@@ -17,20 +17,25 @@ import type { ReplyHandler } from './link-writer.js';
 import { rewritten } from './rewriting.js';
 import type { ServerLink } from './server-link.js';
 
-/** The server runs a script, or the replicas of its durable group have not confirmed the answer in time. */
+/**
+ * The errors after which a request is retried: the server is running a script, or its durable group has not confirmed the response in time.
+ */
 const ASK_AGAIN = /^(?:BUSY|UNCONFIRMED) /;
 
 export interface SetupOwner {
   readonly hasLostCommands: boolean;
   /** The commands before this number were in flight when a server was lost. */
   readonly suspectEnd: number;
-  /** Decides about the commands that were in flight. */
+  /** Settles the commands that were in flight on the previous link. */
   settle(session: SessionReport | null): void;
   onMismatch(detail: string): void;
   onReady(): void;
-  /** Ends an event that does not come from the link. */
+  /** Called at the end of an event that does not come from the link. */
   onProgress(): void;
-  /** Ends the link. @param next the server for the next one; null if the route may choose */
+  /**
+   * Closes the link and retries.
+   * @param next the server for the next link; null if the route may choose
+   */
   retryAt(next: WatchedServer | null, reason: string): void;
   refuseClient(reply: Buffer): void;
   abandon(reason: string): void;
@@ -65,20 +70,21 @@ export class LinkSetup {
         () => this.verifyWrites(),
       );
     if (this.session.question === null) return this.step(() => this.logIn(), recover);
-    // The question goes with the login, which saves a round trip. A refused login ends the link before the answer is read.
+    // SESSION RESUME is pipelined with the login, which saves a round trip. A refused login closes the link before the response is read.
     this.logIn();
     recover();
   }
 
   /**
-   * The one place that learns which commands in flight have run. Without a session the server cannot tell, so any command that was
-   * sent may have run.
+   * The only code that learns which commands in flight have run. Without a session the server cannot know, so any command that was sent may
+   * have run.
    */
   private recover(): void {
     const { link, session, owner } = this;
     const { question } = session;
     if (question === null) {
-      // The server may have ended the last link for one of these commands, before it had sent the id that is needed to ask about that.
+      // Get the link's id first. The server may have closed the last link because of one of these commands, before sending the id that is
+      // needed to find that out.
       if (owner.hasLostCommands) this.ask(['HELLO'], (reply) => this.noteId(reply));
       return owner.settle(null);
     }
@@ -150,7 +156,10 @@ export class LinkSetup {
     };
   }
 
-  /** A client must not go on with another state than it has set. On a new connection it gets the server's error itself. */
+  /**
+   * Sends a command that restores state, and disconnects the client if it fails, because the client must not continue with other state than
+   * it has set. On a new connection it gets the server's error itself.
+   */
   private demand(args: readonly string[], onReply?: (reply: Buffer) => void): void {
     this.ask(args, (reply) => {
       if (isErrorReply(reply))
@@ -159,7 +168,7 @@ export class LinkSetup {
     });
   }
 
-  /** The server takes the proxy for the client, so its own protected mode may not apply. */
+  /** Enforces protected mode in the proxy. The server sees only the proxy's address, so its own check may not apply. */
   private checkProtection(): void {
     if (!this.conversation.needsProtection) return;
     this.ask(this.link.server.isVedette ? ['PING', PROXY_PING] : ['PING'], (reply) => {
@@ -173,7 +182,7 @@ export class LinkSetup {
       this.demand(['AUTH', ...(this.conversation.context.settings.renewLogin?.(login) ?? login)]);
   }
 
-  /** No step waits for the reply, so a new client loses no round trip. */
+  /** Requests the server's notices about slow commands. No step waits for the reply, so a new client loses no round trip. */
   private askForNotices(): void {
     const { link, owner } = this;
     const { name, queue, route } = this.conversation;
@@ -220,7 +229,7 @@ export class LinkSetup {
     const { link, session } = this;
     const { state, queue } = this.conversation;
     const { transaction, caching } = state;
-    // Later there is no place for SESSION OPEN before the next write.
+    // Open the session now, because SESSION OPEN cannot be sent later before the next write.
     if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link))
       link.writer.openSession(this.awaited((reply) => session.onOpened(link, reply)));
     this.restoreTracking();
@@ -254,7 +263,7 @@ export class LinkSetup {
     if (transaction === null) return;
     this.demand(['MULTI']);
     if (!transaction.isKept || transaction.hasFailed) return;
-    // If the server refuses one of them for good, it refuses the EXEC too.
+    // If the server permanently refuses one of the queued commands, it refuses the EXEC too.
     for (const { kind, bytes } of transaction.commands) {
       this.ask(rewritten(conversation, link, kind, bytes) ?? bytes, () => undefined);
     }

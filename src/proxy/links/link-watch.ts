@@ -1,9 +1,12 @@
-/** Looks at one link each second, and gives it up when it is silent without a reason (verdicts.ts). Finds the end of a paused link. */
+/**
+ * Checks one link each second, and closes it when it is silent without a reason (verdicts.ts). Also detects that the server has closed a
+ * paused link.
+ */
 import type { Inspector } from './inspector.js';
 import type { ServerLink } from './server-link.js';
 import { judgeSilence, NO_SUSPICION, type Expectation } from './verdicts.js';
 
-/** A command that the server has reported as waiting is asked about less often, because thousands of clients may be blocked. */
+/** A command that the server has reported as waiting is checked less often, because thousands of clients may be blocked. */
 const REST_TICKS = 2;
 /** A server may drop a slow client this long before the proxy reads up to the end of its link. */
 const SLOW_TICKS = 3;
@@ -35,7 +38,7 @@ export class LinkWatch {
     return !this.link.hasHeard;
   }
 
-  /** @param expected null if the server owes nothing */
+  /** @param expected what the server owes the link; null if nothing */
   tick(expected: Expectation | null): void {
     const { link } = this;
     this.inspector.refresh();

@@ -13,7 +13,7 @@ const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
 const OPEN = encodeCommand(['SESSION', 'OPEN']);
 const END = encodeCommand(['SESSION', 'END']);
 const VERSION = encodeCommand(['SESSION', 'VERSION', '3']);
-/** A session gives these commands no number. */
+/** Matches SESSION commands, which get no sequence number. */
 const SESSION_COMMAND = /^\*\d\r\n\$7\r\nSESSION\r\n/;
 const SESSION_NAME_END = 17;
 
@@ -22,20 +22,20 @@ export type ReplyHandler = (reply: Buffer) => void;
 
 /** A command of the proxy itself. The client does not see its reply. */
 export interface OwnRequest {
-  /** It was sent before the client's command with this number. */
+  /** The request was sent before the client's command with this number. */
   readonly before: number;
-  /** Null if it has no sequence number. */
+  /** The request's entry in the session's sequence; null if it has no sequence number. */
   readonly command: OwnCommand | null;
   readonly onReply: ReplyHandler;
 }
 
 /** Except for {@link flush}, the methods only add to the output. */
 export class LinkWriter {
-  /** Set from the moment when SESSION OPEN is written, because the server numbers everything after that command. */
+  /** The session's sequence numbers. Set as soon as SESSION OPEN is written, because the server numbers everything after that command. */
   sequence: CommandSequence | null = null;
-  /** The oldest of the proxy's own requests that has no reply. */
+  /** The oldest of the proxy's internal requests that has no reply. */
   nextOwnRequest: OwnRequest | null = null;
-  /** The requests after {@link nextOwnRequest} are those from `ownIndex` on. */
+  /** The requests after {@link nextInternalRequest} are those from `internalIndex` on. */
   private ownRequests: OwnRequest[] = [];
   private ownIndex = 0;
   private readonly confirmation = Buffer.from(CONFIRM_HEAD.padEnd(CONFIRM_HEAD.length + 24), 'latin1');
@@ -74,7 +74,7 @@ export class LinkWriter {
     else this.ownRequests.push(request);
   }
 
-  /** Gives a reply to {@link nextOwnRequest}. */
+  /** Passes a reply to {@link nextInternalRequest}. */
   answerOwnRequest(reply: Buffer): void {
     const request = this.nextOwnRequest;
     if (request === null) return;
@@ -106,7 +106,7 @@ export class LinkWriter {
     this.output.add(confirmation, 0, end);
   }
 
-  /** The command has no reply. */
+  /** Ends the session with a command that has no reply. */
   endSession(): void {
     this.output.add(END);
     this.sequence = null;

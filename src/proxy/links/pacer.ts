@@ -10,7 +10,7 @@ export class Pacer {
 
   constructor(private readonly timers: Timers) {}
 
-  /** A task that waits already keeps its place. */
+  /** Queues a task. One that is already queued keeps its position. */
   add(task: () => void): void {
     this.tasks.add(task);
     this.timer ??= this.timers.every(INTERVAL_MS, () => this.runPortion());

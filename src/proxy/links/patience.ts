@@ -1,8 +1,8 @@
-/** How long a client waits: before its next attempt to link, and for a master at all. */
+/** A client's backoff between attempts to connect to a server, and its overall timeout for finding a master. */
 import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 
-/** The delays between attempts that bring no progress. The first attempt is made at once. */
+/** The range of delays between attempts that make no progress. The first attempt is made immediately. */
 const FIRST_RETRY_MS = 5;
 const LAST_RETRY_MS = 250;
 /** A link that has lasted this long was no failed attempt, even if no command got its reply. */
@@ -29,7 +29,7 @@ export class Patience {
     return this.attempts < 2 ? 0 : Math.min(LAST_RETRY_MS, FIRST_RETRY_MS * 2 ** (this.attempts - 2));
   }
 
-  /** The time already spent counts on if the link brings no progress. */
+  /** Suspends the timeout. The time already spent still counts if the link makes no progress. */
   onLinkReady(): void {
     this.readyAtMs = this.nowMs();
     this.cancelDeadline();
@@ -46,7 +46,7 @@ export class Patience {
     this.attempts++;
   }
 
-  /** The link that was held takes commands again. */
+  /** Called when a link that was on hold accepts commands again. */
   onHoldEnded(): void {
     this.cancelDeadline();
   }

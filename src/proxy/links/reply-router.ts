@@ -20,7 +20,7 @@ import type { ReplyReader, ServerLink } from './server-link.js';
 
 const MONITOR_LINE = /^\+[0-9]+\.[0-9]+ \[/;
 const UNBLOCKED_BY_PROXY = '-UNBLOCKED client unblocked via CLIENT UNBLOCK';
-/** The signs of the notices about commands come before the digits of a count. */
+/** Notices about commands start with a character below this digit, and write counts with a digit. */
 const ZERO = 48;
 const PROTOCOL_ERROR = '-ERR Protocol error';
 
@@ -49,7 +49,7 @@ export interface SessionListener {
 interface Refused {
   /** The first error. */
   readonly text: string;
-  /** By the number of the command. */
+  /** The replies by command number. */
   readonly replies: Map<number, Buffer>;
   /** The command that the next reply belongs to. */
   next: number;
@@ -60,12 +60,12 @@ export class ReplyRouter implements ReplyReader {
   refused: Refused | null = null;
   /** Whether the proxy has asked the server to end the client's blocking command. */
   hasInterrupted = false;
-  /** The command that the server has named last. It may have its reply by now. */
+  /** The command that the server last reported as running. It may have its reply by now. */
   running: RunningCommand | null = null;
   private readonly queue: CommandQueue;
   private readonly output: ReplyOutput;
   private hasReplied = false;
-  /** Whether the replies to ordinary commands go to the client without a look. */
+  /** Whether the replies to ordinary commands go to the client without inspection. */
   private isPlain = false;
 
   constructor(
@@ -82,7 +82,7 @@ export class ReplyRouter implements ReplyReader {
     return !this.expectsOwnReply() && this.conversation.lane === null;
   }
 
-  /** The hot path. */
+  /** The hot path: routes one complete reply. */
   onReply(bytes: Buffer, start: number, end: number): void {
     const { queue } = this;
     const type: ReplyType = bytes[start];
@@ -124,7 +124,7 @@ export class ReplyRouter implements ReplyReader {
     this.output.flush();
   }
 
-  /** The state may have changed without a reply of this link. */
+  /** Leaves the fast path for the next reply, because the state may have changed without a reply on this link. */
   lookAtNextReply(): void {
     this.isPlain = false;
   }
@@ -142,7 +142,7 @@ export class ReplyRouter implements ReplyReader {
   /** A tag precedes its reply, so a reply for another command never reaches the client. */
   private verifyTag(tag: number): void {
     const { link, queue } = this;
-    // Tags must not make confirmations more frequent.
+    // Do not count the tag's bytes, so that tags do not make confirmations more frequent.
     link.receivedBytes -= TAG_BYTES;
     if (queue.hasSettled && queue.head < queue.sent) {
       this.conversation.replies.deliverSettled(queue.sent);
@@ -185,7 +185,9 @@ export class ReplyRouter implements ReplyReader {
     this.isPlain = this.refused === null && state.isPlain;
   }
 
-  /** A master never sends this error to a session, so there it is the text of a script. */
+  /**
+   * Whether this error stands for all outstanding replies. A master never sends it to a session, so there it can only come from a script.
+   */
   private replacesAllReplies(reply: Buffer): boolean {
     if (!isUnconfirmed(reply) || this.session.isAttached) return false;
     return !this.answersScript() || !this.queue.bytesOf(this.queue.head).includes('UNCONFIRMED');
@@ -247,7 +249,7 @@ export class ReplyRouter implements ReplyReader {
     return refusals.refusalTo(kind, queue.bytesOf(queue.head), reply, this.session.marksRefusals) !== null;
   }
 
-  /** Ends the link when no further reply can be taken. */
+  /** Collects a reply after a refusal, and closes the link when no further reply can be expected. */
   private addRefused(refused: Refused, reply: Buffer): void {
     const { queue, context } = this.conversation;
     refused.replies.set(refused.next++, Buffer.from(reply));
@@ -258,7 +260,10 @@ export class ReplyRouter implements ReplyReader {
   }
 }
 
-/** These commands have several replies, or may have none for a long time. They can be sent again in any case. */
+/**
+ * Whether to wait for a command's reply after a refusal. Not for commands that have several replies or may block, which can be resent in
+ * any case.
+ */
 function isAwaited(kind: Kind): boolean {
   return kind !== Kind.Subscription && kind !== Kind.BlockingRead && kind !== Kind.Wait;
 }

@@ -10,7 +10,7 @@ import { withReceiverId, type Place } from '../state/tracking.js';
 
 const REPLY_ON = encodeCommand(['CLIENT', 'REPLY', 'ON']);
 
-/** The form of a command for a link; null if it goes as it is. */
+/** The rewritten form of a command for a link; null if it is sent unchanged. */
 export function rewritten(
   conversation: Conversation,
   link: Place,
@@ -29,7 +29,7 @@ export function rewritten(
     }
     case Kind.Subscription: {
       const { lane, state } = conversation;
-      // Only nodes end subscriptions by themselves, and not those of a feed.
+      // Only cluster nodes end subscriptions by themselves, and never those of a feed.
       const channel = lane === null || state.place !== null ? null : unsubscribedChannelOf(command);
       if (channel === null) return null;
       return encodeCommand(['sunsubscribe', channel, markerFor(channel, state.subscriptions.ssubscribe)]);

@@ -35,14 +35,17 @@ const DISCARD = encodeCommand(['DISCARD']);
 const HELLO = encodeCommand(['HELLO']);
 const PING = encodeCommand(['PING']);
 const MARKED_PING = encodeCommand(['PING', PROXY_PING]);
-/** Smaller parts of a command would cost more in system calls than they save. */
+/** A partial command is sent only in large pieces, because small ones would cost more in system calls than they save. */
 const AHEAD_FACTOR = 2;
 
 /** Why the next EXEC must not run. */
 type Abort = 'watch lost' | 'failed' | 'not kept';
 
 export interface SenderEvents {
-  /** Nothing more is sent on this link. @param next the server for the next one; null if the route may choose */
+  /**
+   * Stops sending on this link.
+   * @param next the server for the next link; null if the route may choose
+   */
   leave(next: WatchedServer | null): void;
   becomeTunnel(): void;
   abandon(reason: string): void;
@@ -56,16 +59,16 @@ export class Sender {
   private queuesWrite = false;
   /** The number of the first write since the client's last WAIT, or of an earlier one; -1 before the first. */
   private firstWrite = -1;
-  /** The XREAD for which this link has asked. */
+  /** The blocked XREAD whose stream ids this link has requested. */
   private askedFor: BlockedCommand | null = null;
-  /** The commands up to this kind are sent without a look. */
+  /** The commands up to this kind are sent without inspection. */
   private readonly lastPlainKind: Kind;
   private abort: Abort | null = null;
   /** The transactions for which DISCARD was sent, by the number of their EXEC. */
   private readonly aborted = new Map<number, Abort>();
   /** The transaction has a subscription, whose replies do not fit into the reply to EXEC. */
   private queuesSubscription = false;
-  /** A server tells the id only after the login. */
+  /** Whether the link's id is still to be requested. A server reveals it only after the login. */
   private wantsId = false;
 
   constructor(
@@ -94,7 +97,7 @@ export class Sender {
     return this.firstWrite > state.lastWait && this.firstWrite < queue.head;
   }
 
-  /** The numbers of the EXECs in flight in whose place DISCARD was sent. */
+  /** The numbers of the EXECs in flight that were replaced by DISCARD. */
   get discarded(): ReadonlySet<number> {
     return new Set(this.aborted.keys());
   }
@@ -110,12 +113,12 @@ export class Sender {
     );
   }
 
-  /** If the user may not call DISCARD, the server would queue the commands after it. */
+  /** Whether sending waits for the reply to DISCARD. If the user may not call it, the server would queue the later commands. */
   private get awaitsDiscard(): boolean {
     return this.aborted.size > 0;
   }
 
-  /** Takes over the state that the link has got in its setup. */
+  /** Adopts the connection state that the link has received in its setup. */
   takeOverState(): void {
     const { transaction, isWatching } = this.conversation.state;
     this.isInTransaction = transaction !== null;
@@ -127,7 +130,7 @@ export class Sender {
     this.wantsId = this.link.clientId === null;
   }
 
-  /** Writes the commands that can be sent. This is the only place where a client's whole commands go to a server. */
+  /** Writes the commands that can be sent. No other code sends a client's complete commands to a server. */
   send(): void {
     const { link, session } = this;
     const { queue, state } = this.conversation;
@@ -146,7 +149,7 @@ export class Sender {
     link.writer.flush();
   }
 
-  /** Sends what has arrived of the last command, unless the session lets it wait. */
+  /** Sends what has arrived of the last command, unless the session makes it wait. */
   sendPartial(): void {
     const { link, session } = this;
     const { queue } = this.conversation;
@@ -167,10 +170,10 @@ export class Sender {
       this.sendPartial();
   }
 
-  /** Makes the server owe a reply, so that a dead link shows. No command is in flight. */
+  /** Sends a PING, so that a dead link is detected. No command may be in flight. */
   ping(onReply?: ReplyHandler): void {
     const { queue, state } = this.conversation;
-    // The command would be queued, be shown to a monitor, or use up CLIENT CACHING.
+    // The PING would be queued, be shown to a monitor, or use up CLIENT CACHING.
     if (state.transaction !== null || state.isMonitor || state.caching?.number === queue.sent) return;
     if (queue.isInsideCommand || !queue.isEmpty) return;
     this.link.writer.request(this.link.server.isVedette ? MARKED_PING : PING, onReply);
@@ -190,7 +193,10 @@ export class Sender {
     return encodeReply(state.protocol === 2 ? '*-1' : '_');
   }
 
-  /** The id lets the proxy interrupt a blocked command and ask about the link. HELLO tells it, and needs no permission. */
+  /**
+   * Requests the link's client id, with which the proxy can interrupt a blocked command and query the link. HELLO returns it, and needs no
+   * permission.
+   */
   private askForId(): void {
     const { link } = this;
     const { queue, state } = this.conversation;
@@ -240,7 +246,7 @@ export class Sender {
       // The server does not see this error, and would run the transaction without the command.
       if (this.isInTransaction) this.abort = 'failed';
     } else if (reply.length > 0 && (this.isInTransaction || changesConnection(kind))) {
-      // The command ran on an earlier link. Only a new link gets the state that it has left.
+      // The command ran on an earlier link. Only a new link gets the connection state that it has set.
       this.events.leave(null);
       return false;
     }
@@ -254,7 +260,7 @@ export class Sender {
       return NO_REPLY;
     if (kind === Kind.Reserved) return RESERVED_COMMAND;
     if (route.isReadOnly && this.isRefusedOnReplicaPort(kind)) return READ_ONLY_PORT;
-    // Its EXEC would make a tunnel, in which the port cannot refuse writes.
+    // The transaction's EXEC would turn the link into a tunnel, in which the replica port cannot refuse writes.
     if (route.isReadOnly && kind === Kind.Subscription && this.isInTransaction)
       return SUBSCRIPTION_IN_TRANSACTION;
     if (state.blocking?.number === queue.sent && state.blocking.hasLostPlace) return STREAM_END_LOST;
@@ -329,7 +335,7 @@ export class Sender {
     return server !== null;
   }
 
-  /** Returns DISCARD in the place of an EXEC that must not run. */
+  /** Tracks the transaction state. Returns DISCARD to replace an EXEC that must not run. */
   private followTransaction(kind: Kind): Buffer | null {
     const { abort, isInTransaction } = this;
     const ends = kind === Kind.Reset || (isInTransaction && (kind === Kind.Exec || kind === Kind.Discard));

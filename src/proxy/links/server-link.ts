@@ -12,7 +12,9 @@ import type { Conversation } from '../state/conversation.js';
 import { LinkWriter } from './link-writer.js';
 import type { EndCause } from './verdicts.js';
 
-/** More than the window of a virtual connection, or the buffers of two sockets, can hold. */
+/**
+ * The limit for reading a dropped link to its end: more than the window of a virtual connection, or the buffers of two sockets, can hold.
+ */
 const MOST_REST_BYTES = 16 * 1024 * 1024;
 
 export interface ReplyReader {
@@ -23,7 +25,7 @@ export interface ReplyReader {
   onStartOfReply(start: Buffer): void;
   onMoreOfReply(bytes: Buffer, start: number, end: number): void;
   onEndOfReply(): void;
-  /** The bytes of the calls before are about to change. */
+  /** Called before the bytes passed to earlier calls are overwritten. */
   flush(): void;
 }
 
@@ -31,7 +33,7 @@ export interface LinkOwner {
   onConnected(): void;
   /** Called at the end of each event of the connection. */
   onProgress(): void;
-  /** The owner closes the link. */
+  /** The link has ended, and the owner must close it. */
   onEnded(cause: EndCause, reason: string): void;
 }
 
@@ -42,16 +44,16 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   isClosed = false;
   /** The server's id of this connection; null until the server has told it. */
   clientId: number | null = null;
-  /** Whether the server names the commands that may stall it. */
+  /** Whether the server sends notices about the commands that may stall it. */
   hasNotices = false;
-  /** Whether the server was asked for the places of messages. */
+  /** Whether the server was asked to send message positions. */
   isListener = false;
   /** Whether the start of a reply has gone to the reader, and its end has not. */
   isStreaming = false;
   isPaused = false;
   /** Set by each piece of input. */
   hasHeard = false;
-  /** Counts input until the owner sets it back. */
+  /** Counts received bytes until the owner resets it. */
   receivedBytes = 0;
   readonly reader: Reader;
   /** The shared link that carries the connection; null for a socket. */
@@ -60,13 +62,13 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   private readonly context: ProxyContext;
   private readonly connection: Connection;
   private readonly scanner = new ReplyScanner();
-  /** The start of a reply. It waits for its end, so that a broken link leaves no half reply at the client. */
+  /** The start of an incomplete reply. It is held back, so that a broken link leaves no partial reply at the client. */
   private readonly partial: ByteQueue;
   private scannedBytes = 0;
   private hasAnnouncedEnd = false;
-  /** The input that is still read without a pause; null until {@link readRest}. */
+  /** How much more input is read without pausing; null until {@link readRemainder}. */
   private restBytes: number | null = null;
-  /** Gets all input without a look, except the notices for a listener. */
+  /** In tunnel mode: receives all input uninspected, except the notices for a subscriber. */
   private tunnel: ReplyOutput | null = null;
 
   constructor(
@@ -104,13 +106,16 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     else this.connection.resume();
   }
 
-  /** The server has dropped the connection. A paused link would never see that end, because it follows the unread input. */
+  /**
+   * Reads to the end of a connection that the server has dropped. A paused link would never see the close, because it follows the unread
+   * input.
+   */
   readRest(): void {
     this.restBytes ??= MOST_REST_BYTES;
     this.owner.onProgress();
   }
 
-  /** The client has closed its side. An overloaded server must not let later commands overtake its writes. */
+  /** Notifies the server that the client has closed its side, so that under overload later commands do not overtake its writes. */
   announceEnd(): void {
     if (this.hasAnnouncedEnd) return;
     this.hasAnnouncedEnd = true;
@@ -219,7 +224,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     return position;
   }
 
-  /** A reply that will exceed the client's limit is passed on from its start, because waiting would not keep it whole. */
+  /** Whether to stream a reply from its start, because it will exceed the client's limit and cannot be buffered completely. */
   private mustStream(receivedBytes: number): boolean {
     const { context } = this;
     return (

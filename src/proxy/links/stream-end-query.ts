@@ -1,4 +1,4 @@
-/** Resolves the ends of a blocking XREAD (commands/stream-ends.ts) on the link of a client before a group. */
+/** Resolves `$` and `+` in a blocking XREAD (commands/stream-ends.ts), on the link of a client of a group's proxy. */
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { resolveStreamEnds, type EndAsker } from '../commands/stream-ends.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
@@ -6,7 +6,7 @@ import type { BlockedCommand } from '../state/blocked-command.js';
 import type { Conversation } from '../state/conversation.js';
 import type { ServerLink } from './server-link.js';
 
-/** The questions go with the earlier commands of a pipeline, because one of those may make another client add the awaited entry. */
+/** The id lookups are sent with the earlier commands of a pipeline, because one of those may make another client add the awaited entry. */
 export function askForStreamEnds({ context }: Conversation, link: ServerLink, blocked: BlockedCommand): void {
   const asker: EndAsker = {
     isVedette: link.server.isVedette,

@@ -1,4 +1,4 @@
-/** Notices the replies to the writes of one link that no session counts. It works on command numbers, and looks at no reply. */
+/** Detects the replies to one link's writes that no session counts. It works on command numbers, and inspects no reply. */
 
 const NONE = -1;
 
@@ -12,7 +12,10 @@ export class UnrecordedWrites {
     this.last = number;
   }
 
-  /** Whether a write has got its reply since the last call. @param head the first command without a reply */
+  /**
+   * Whether a write has received its reply since the last call.
+   * @param head the first command without a reply
+   */
   takeAnswered(head: number): boolean {
     if (this.first === NONE || this.first >= head) return false;
     this.first = this.last < head ? NONE : head;

@@ -1,12 +1,12 @@
 /**
- * The clients of one route that have closed while their writes were still in the proxy: behind the window of their link, or, after a timeout,
- * behind the opening of a session or the like. The commands of other clients wait for those writes, because they may be meant to undo them. At the server
- * engine/server/dispatch/write-barriers.ts keeps that order.
+ * Tracks the clients of one route that have closed while their writes were still in the proxy: blocked by their link's window or, after a
+ * timeout, by a step such as opening a session. Other clients' commands wait for those writes, because they may be meant to undo them. At
+ * the server engine/server/dispatch/write-barriers.ts keeps that order.
  */
 import type { Timer, Timers } from '../../base/platform/platform.js';
 import type { Route } from '../servers/route.js';
 
-/** A closed client cannot stop the others for longer. */
+/** The maximum time for which a closed client can hold up the others. */
 const MAX_WAIT_MS = 2000;
 
 export interface Writer {
@@ -15,7 +15,7 @@ export interface Writer {
 
 export class UnsentWrites {
   private static readonly byRoute = new WeakMap<Route, UnsentWrites>();
-  /** In the order of their closes. */
+  /** The closed clients, in the order in which they closed. */
   private readonly closed = new Map<Writer, Timer>();
   private readonly waiting = new Set<Writer>();
 
@@ -39,11 +39,11 @@ export class UnsentWrites {
     return true;
   }
 
-  /** The client has no unsent write left, or is gone. */
+  /** Called when a client has no unsent write left, or is gone. */
   remove(writer: Writer): void {
     this.closed.get(writer)?.cancel();
     if (!this.closed.delete(writer) || this.waiting.size === 0) return;
-    // The caller is in the middle of its own step.
+    // Wake the others at the end of the turn, because the caller is in the middle of its own step.
     this.timers.endOfTurn(() => {
       const writers = [...this.waiting];
       this.waiting.clear();

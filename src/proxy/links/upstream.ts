@@ -1,4 +1,21 @@
-/** Keeps a client linked to the server that its route names: the states of a link, and the steps between them. */
+/**
+ * Keeps one client connected to the server that its route names, across broken links and failovers. When a link breaks, the proxy does not
+ * know which commands in flight have run. Resending one could run it twice, and failing them all would expose every failover to the
+ * application.
+ *
+ * The invariant is that a command is resent only if it has no effect, or is known not to have run. That knowledge spans two processes. The
+ * proxy keeps each command until its reply arrives, and link-writer.ts numbers everything that it sends in a session. The master numbers
+ * the same commands, and replicates the last number and the unconfirmed replies together with the writes (src/instance/sessions/). So any
+ * later master can report the outcome that matches its own data.
+ *
+ * A link goes from `preparing` to `ready`. During a failover it may be `holding` new commands, or `leaving` after its outstanding replies.
+ * When it ends, this class saves what the link knew as `lost`, and checks whether the server closed it on purpose (`inquiring`); in that
+ * case the client is disconnected too. Otherwise a new link follows after a backoff (`resting`).
+ *
+ * The new link logs in and sends SESSION RESUME (link-setup.ts). `settle` then gives each command in flight its stored reply, queues it to
+ * be resent, or fails it with an unknown outcome (in-flight/fates.ts). Before the link carries new commands, the setup verifies that the
+ * master has the client's acknowledged writes, and restores the state of the connection.
+ */
 import type { Timer } from '../../base/platform/platform.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
@@ -19,15 +36,15 @@ import type { EndCause } from './verdicts.js';
 
 type LinkState =
   | { readonly phase: 'unlinked'; readonly leg: null }
-  /** The link has ended. Its server confirms its role, and tells whether it has ended the link on purpose. */
+  /** The link has ended. Its server confirms its role, and reveals whether it closed the link on purpose. */
   | { readonly phase: 'inquiring'; readonly leg: null; readonly inquiry: Inquiry }
   | { readonly phase: 'resting'; readonly leg: null; readonly timer: Timer }
-  /** The link connects, settles the commands of the last one, and gets the state of the connection. */
+  /** The link connects, settles the commands of the previous one, and restores the state of the connection. */
   | { readonly phase: 'preparing'; readonly leg: Leg }
   | { readonly phase: 'ready'; readonly leg: Leg }
-  /** No new command is sent. A link that is left ends with its last reply; one that is held may be ready again. */
+  /** No new command is sent. A `leaving` link closes after its last reply; a `holding` one may become ready again. */
   | { readonly phase: 'holding' | 'leaving'; readonly leg: Leg; readonly drain: Drain }
-  /** Bytes are passed on without a look, and the client ends with its link. */
+  /** Bytes are forwarded uninspected, and the client is closed with its link. */
   | { readonly phase: 'tunnel'; readonly leg: Leg }
   | { readonly phase: 'closed'; readonly leg: null };
 
@@ -36,11 +53,11 @@ const CONFIRMATION_DELAY_MS = 10;
 const NO_IDENTITY = 'its login, database or another part of its state is in doubt';
 
 export interface UpstreamOwner {
-  /** Whether the client does not take its replies. */
+  /** Whether the client is not reading its replies. */
   readonly isSlow: boolean;
   /** Whether the client has closed its side. */
   readonly hasEnded: boolean;
-  /** Whether it had waited so long before that it has probably timed out. */
+  /** Whether the client had waited so long before closing that it has probably timed out. */
   readonly hasGivenUp: boolean;
   /** Called at the end of each event that does not come from the client. */
   advance(): void;
@@ -54,7 +71,7 @@ export class Upstream implements LegOwner, SetupOwner {
   /** The commands before this number were in flight when a server was lost. */
   suspectEnd = 0;
   private state: LinkState = UNLINKED;
-  /** The leg of the phase `ready`, for the hot path. */
+  /** The link while the phase is `ready`, cached for the hot path. */
   private readyLeg: Leg | null = null;
   /** The last link, until its commands in flight are settled. */
   lost: LostLink | null = null;
@@ -64,7 +81,7 @@ export class Upstream implements LegOwner, SetupOwner {
   /** Why the last link has ended. */
   private problem = '';
   private hasBeenReady = false;
-  /** The other clients have waited long enough for the bytes in this one's link. */
+  /** The other clients have waited long enough for the unsent bytes in this client's link. */
   private isLinkOverdue = false;
   private confirmation: Timer | null = null;
   private readonly session: ProxySession;
@@ -165,18 +182,21 @@ export class Upstream implements LegOwner, SetupOwner {
     else if (verdict === 'leave') this.lose('it is not the right server any more');
   }
 
-  /** The server sends this client's invalidations to a connection that has ended. */
+  /** Called when the connection that receives this client's invalidations has ended. */
   onReceiverLost(): void {
     if (this.state.phase === 'preparing') this.lose('the receiver of the invalidations was disconnected');
     else this.leave(null);
   }
 
-  /** Answers all commands that wait with an error. @param limit the limit that was reached */
+  /**
+   * Fails all waiting commands with an error.
+   * @param limit the limit that was reached
+   */
   giveUp(limit: string): void {
     const { conversation } = this;
     const { queue, route, context, replies } = conversation;
     const problem = context.outage ?? (route.choose() === null ? route.problem : this.problem);
-    // A link that is being prepared has got a state that these errors change.
+    // Drop a link that is being prepared, because these errors change the state that it has restored.
     this.lose('it does not answer');
     this.settle(null);
     if (this.state.phase === 'closed') return;
@@ -204,7 +224,7 @@ export class Upstream implements LegOwner, SetupOwner {
     this.patience.reset();
   }
 
-  // The following methods are the events of a link's parts.
+  // The following methods handle the events of a link's components.
 
   onConnected(): void {
     const { leg } = this.state;
@@ -243,7 +263,7 @@ export class Upstream implements LegOwner, SetupOwner {
     if (leg !== null) this.owner.onMismatch(`${leg.link.server.name}: ${detail}`);
   }
 
-  /** The commands in flight are settled when the next link is there. */
+  /** Handles the end of a link. Its commands in flight are settled when the next link is connected. */
   onEnded(cause: EndCause, reason: string): void {
     const { leg, phase } = this.state;
     if (leg === null) return;
@@ -285,7 +305,10 @@ export class Upstream implements LegOwner, SetupOwner {
     inquiry.advance();
   }
 
-  /** Sends nothing more on this link. @param next the server for the next one; null if the route may choose */
+  /**
+   * Stops sending on this link.
+   * @param next the server for the next link; null if the route may choose
+   */
   leave(next: WatchedServer | null): void {
     this.preferred = next;
     this.obey('leave');
@@ -308,7 +331,10 @@ export class Upstream implements LegOwner, SetupOwner {
     queue.free();
   }
 
-  /** Decides about the commands that were in flight. @param session null if no master has told their outcome */
+  /**
+   * Settles the commands that were in flight on the lost link.
+   * @param session null if no master has reported their outcome
+   */
   settle(session: SessionReport | null): void {
     const { conversation, lost } = this;
     const source = session ?? lost;
@@ -340,7 +366,10 @@ export class Upstream implements LegOwner, SetupOwner {
     return hasCommands(conversation) || isListening(conversation);
   }
 
-  /** It waits for a usable link, because a client that still reads gets the replies to the commands that have run. */
+  /**
+   * Whether to drop a half-closed client's stranded commands. The decision waits for a usable link, because a client that still reads gets
+   * the replies to the commands that have run.
+   */
   private mustDrop(stranded: StrandedCommands): boolean {
     const leg = this.usableLeg;
     if (stranded.areAnswered) this.stranded = null;
@@ -355,7 +384,7 @@ export class Upstream implements LegOwner, SetupOwner {
     else this.unsentWrites.remove(this.owner);
   }
 
-  /** Only a client that has timed out loses its writes. One that sends and closes relies on them. */
+  /** Only a client that has timed out loses its writes. A fire-and-forget client relies on them. */
   private onWritesOverdue(): void {
     if (this.hasAbandonedWrites) return this.owner.close();
     this.isLinkOverdue = true;
@@ -392,7 +421,10 @@ export class Upstream implements LegOwner, SetupOwner {
     if ((this.session.takeNewWrites() || hasUnrecorded) && !route.isReadOnly) writes.note(leg.link);
   }
 
-  /** A client that has all its replies probably sends its next command soon, and a confirmation with it costs no write. */
+  /**
+   * Confirms the received replies after a short delay. A client that has all its replies probably sends its next command soon, and a
+   * confirmation sent with it costs no extra write.
+   */
   private confirmSoon({ link, isDrained }: Leg): void {
     if (!isDrained) return this.session.confirmIfIdle(link);
     if (!this.session.isAttached) return;

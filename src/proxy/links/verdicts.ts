@@ -1,6 +1,6 @@
 /** Pure decisions about a link: whether a silent one is dead, and whether its server has ended it on purpose. */
 
-/** A server's view of one link, which the proxy asks for on its own connection. */
+/** A server's view of one link, which the proxy requests on its control connection. */
 export type Sighting =
   /** The link's command is blocked or paused, or its reply is held back. `isQueued`: it waits because of overload. */
   | { readonly is: 'waiting'; readonly isQueued?: boolean }
@@ -8,9 +8,9 @@ export type Sighting =
   | { readonly is: 'open'; readonly input: string }
   | { readonly is: 'gone' }
   | { readonly is: 'dismissed'; readonly reason: string }
-  /** The server answers, but cannot or may not tell. */
+  /** The server responds, but does not support or permit the query. */
   | { readonly is: 'hidden' }
-  /** The server does not answer, or is busy. */
+  /** The server does not respond, or is busy. */
   | { readonly is: 'no answer' };
 
 /** The checks in a row, one each second, that have found no reason for the silence of a link. */
@@ -25,14 +25,17 @@ export const NO_SUSPICION: Suspicion = { strikes: 0, input: null };
 export type Expectation = 'setup' | 'reply' | 'end of block';
 
 const STRIKES_WHEN_SEEN = 3;
-/** Without the server's view a pause looks like a dead link. The setup of a link can be repeated without harm. */
+/**
+ * How many unexplained checks close a link whose status the server does not reveal. A pause then looks like a dead link, but a link's setup
+ * can be repeated without harm.
+ */
 const STRIKES_WHEN_HIDDEN: Readonly<Record<Expectation, number>> = {
   setup: 4,
   reply: 15,
   'end of block': Infinity,
 };
 
-/** A slow command keeps the server from answering at all, so it never counts against a link. */
+/** Judges a silent link. A slow command keeps the server from responding at all, so it never counts against a link. */
 export function judgeSilence(
   before: Suspicion,
   sighting: Sighting,
@@ -45,13 +48,13 @@ export function judgeSilence(
   return strikes >= limit ? 'dead' : { strikes, input };
 }
 
-/** `closed` and `reset` come from the other side. */
+/** How a link has ended. `closed` and `reset` come from the server's side. */
 export type EndCause = 'closed' | 'reset' | 'given up';
 
 /** The proxy's knowledge of a link that the other side has ended, while the server has kept its process and its role. */
 export interface Ending {
   readonly cause: EndCause;
-  /** The client gets messages without asking. */
+  /** The client receives unsolicited messages. */
   readonly wasListening: boolean;
   /** The client has left output unread in the last seconds. */
   readonly wasSlow: boolean;
@@ -65,7 +68,7 @@ export interface Testimony {
   readonly sighting: Sighting;
   /** Redis and Valkey close connections only on purpose. A Vedette master also does so to make a proxy resume. */
   readonly isStock: boolean;
-  /** The proxy's own connection has lived on. Sentinels disconnect all clients of a server, and so that one too. */
+  /** The proxy's control connection has survived. Sentinels disconnect all clients of a server, including that one. */
   readonly hasSparedProxy: boolean;
   /** The statistics of a stock server show that it has just disconnected somebody. */
   readonly hasDisconnected: boolean;
@@ -75,7 +78,7 @@ export interface Testimony {
 
 const MOST_REPEATS = 3;
 
-/** Why the client's connection ends too; null if the link has broken by accident, and is made again. */
+/** Why the client must be disconnected too; null if the link broke by accident, and is reopened. */
 export function purposeOf(ending: Ending, testimony: Testimony): string | null {
   const { sighting } = testimony;
   if (sighting.is === 'dismissed') return sighting.reason;

@@ -1,4 +1,4 @@
-/** How far a subscriber has got in the messages that a durable master keeps (src/instance/sessions/messages/). */
+/** A subscriber's position in the message backlog of a durable master (src/instance/sessions/messages/). */
 import {
   CHECKPOINT_NOTICE,
   END_NOTICE,
@@ -17,9 +17,9 @@ export interface Rank {
 }
 
 export class MessagePlace {
-  /** Whether the message that is being passed on is a kept one. */
+  /** Whether the message that is being delivered is in the backlog. */
   isKept = false;
-  /** The last link has ended because its server was no master any more, and has brought all messages of that server. */
+  /** The last link ended because its server was demoted, and has delivered all messages of that server. */
   hasEnded = false;
   /** In a cluster: orders the shard's messages for a slot among those of other shards. */
   rank: Rank = { low: 0, high: Infinity };
@@ -29,7 +29,7 @@ export class MessagePlace {
   /** How often the node has gained slots; null before the first rank. */
   private gainCount: number | null = null;
   private hasNewRank = false;
-  /** Empty while the server keeps no messages. */
+  /** The last position that the server has sent; empty while it keeps no backlog. */
   private place = '';
   private passed = 0;
   private isNextKept = true;
@@ -38,7 +38,7 @@ export class MessagePlace {
     return this.place !== '';
   }
 
-  /** Asks a new link for the messages that the client lacks. */
+  /** The command that asks a new link for the messages that the client has missed. */
   get replayCommand(): readonly string[] {
     return ['SESSION', 'REPLAY', this.place, String(this.passed)];
   }
@@ -70,7 +70,7 @@ export class MessagePlace {
     return hasNewRank || this.rank.low % 2 === 1;
   }
 
-  /** Counts something that the server has sent unasked. */
+  /** Counts an unsolicited push from the server. */
   count(push: Buffer): void {
     // A line of MONITOR, or an invalidation in RESP3.
     const isMessage = (push[0] as ReplyType) !== ReplyType.Simple && push[1] !== TWO;
@@ -79,7 +79,7 @@ export class MessagePlace {
     if (this.isKept) this.passed++;
   }
 
-  /** @param resumes the new link continues from this place */
+  /** @param resumes the new link continues from this position */
   onNewLink(resumes: boolean): void {
     this.isNextKept = true;
     this.hasEnded = false;

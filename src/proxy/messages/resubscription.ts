@@ -24,7 +24,7 @@ export function listen({ state }: Conversation, link: ServerLink): void {
   link.writer.request(['SESSION', 'LISTEN']);
 }
 
-/** The steps of a link's setup that this needs. */
+/** The methods of a link's setup that resubscribing needs. */
 interface Setup {
   ask(command: readonly string[], onReply: (reply: Buffer) => void): void;
   demand(command: readonly string[], onReply: () => void): void;
@@ -44,7 +44,7 @@ export function resubscribe({ context, state }: Conversation, link: ServerLink, 
   const onlyInvalidates =
     subscribe.size + psubscribe.size + ssubscribe.size === 1 && subscribe.has(INVALIDATION_CHANNEL);
   if (!resumes && (onlyInvalidates ? isDurable : closesAtGap(context, isDurable))) return refuseGap();
-  // The server may have become durable since the proxy has asked. It then names a place before it confirms a subscription.
+  // The server may have become durable since the proxy last checked. It then sends a position before it confirms a subscription.
   const checkMode = (): void => {
     if (!resumes && place?.isKnown === true) refuseGap();
   };

@@ -1,6 +1,6 @@
 /**
- * Hears when a failover begins. Only the sentinel that leads a failover publishes its steps, so this subscribes at all of them.
- * The notices only make a failover smoother. The discovery finds the master without them.
+ * Detects the start of a Sentinel failover. Only the sentinel that leads a failover publishes its steps, so this subscribes at all of them.
+ * The notices only make a failover smoother: the discovery finds the master without them.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';

@@ -1,5 +1,5 @@
 /**
- * Finds the master of a durable group by asking its servers, while its members hang or do not push it. Only the leader is asked while it
+ * Finds the master of a durable group by polling its servers, while its members hang or do not push it. Only the leader is polled while it
  * works, and all servers otherwise.
  */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
@@ -8,24 +8,24 @@ import { infoFields, type InfoFields } from '../../client/info.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 
-/** The time between two questions to a working leader, and between two rounds without one. */
+/** The poll interval for a working leader, and that between two rounds without one. */
 const LEADER_POLL_MS = 500;
 const SEARCH_POLL_MS = 100;
-/** While members may still push the master, a thousand searching proxies must not add to the load of a slow one. */
+/** The poll interval while members may still push the master. A thousand searching proxies must not add to the load of a slow one. */
 const BACKUP_POLL_MS = 1000;
-/** A leader whose connection breaks, or whose answer is late, may be gone. Its successor comes soon, so the rounds are quicker for a time. */
+/** The poll interval for a short time after the leader's connection breaks or its response is late, because a successor may appear soon. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 500;
-/** A leader that has not answered for this long may have been replaced. */
+/** A leader that has not responded for this long may have been replaced. */
 const SILENCE_MS = 300;
 const TIMEOUT_MS = 1000;
-/** The first answer follows the handshakes of TCP and TLS, which take long to a distant server. */
+/** The timeout of the first response, which includes the TCP and TLS handshakes with a possibly distant server. */
 const FIRST_TIMEOUT_MS = 3000;
 
 interface Asked {
   readonly address: HostAndPort;
   connection: ClientConnection | null;
-  /** When the last question was sent. */
+  /** When the last request was sent. */
   askedAtMs: number;
   isAwaited: boolean;
 }
@@ -34,7 +34,7 @@ interface Leader {
   readonly server: Asked;
   readonly group: string | undefined;
   readonly term: number;
-  /** Its last answer said that it can acknowledge writes. */
+  /** The leader's last response said that it can acknowledge writes. */
   isAble: boolean;
 }
 
@@ -48,7 +48,7 @@ export class LeaderSearch {
   private hurriesUntilMs = -Infinity;
 
   /**
-   * @param onLeader called for each answer of the leader, with the time of the question
+   * @param onLeader called for each response of the leader, with the time of the request
    * @param lateForMs as in `WatchedServer`
    */
   constructor(
@@ -85,7 +85,7 @@ export class LeaderSearch {
     for (const { connection } of this.servers) connection?.close();
   }
 
-  /** @param gone is asked no more often than in a usual search */
+  /** @param gone a server that is polled no more often than in a normal search */
   private askAll(gone?: Asked): void {
     for (const server of this.servers)
       if (server !== gone || this.nowMs - server.askedAtMs >= SEARCH_POLL_MS) this.ask(server);
@@ -184,7 +184,7 @@ export class LeaderSearch {
     const isAble =
       count('durable_members_connected') >= needed &&
       count('durable_isolated') + count('durable_disk_problem') === 0;
-    // The terms of a group that an operator has begun anew say nothing about those of the former one.
+    // The terms of a group that an operator has recreated cannot be compared with those of the former one.
     const isLatest = known === null || (known.group === group ? term >= known.term : isAble);
     if (!isLatest) return;
     this.leader = { server, group, term, isAble };

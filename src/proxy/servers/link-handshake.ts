@@ -1,6 +1,6 @@
 /**
- * Logs in on a new connection, and asks the server to take frames on it. No frame is sent before the answer, because a server that refuses
- * would execute the clients' bytes with the proxy's login.
+ * Logs in on a new connection, and asks the server to accept multiplexed frames on it. No frame is sent before the response, because a
+ * server that refuses would execute the clients' bytes with the proxy's login.
  */
 import type { Connection } from '../../base/platform/platform.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
@@ -31,7 +31,7 @@ export class LinkHandshake {
     this.ask(password);
   }
 
-  /** A server that takes no further connection sends one error, whatever it was asked. Null if there is none. */
+  /** The single error that a full server sends in response to any request; null if there is none. */
   get firstError(): string | null {
     return this.answers.startsWith('-') ? this.answers.trim() : null;
   }

@@ -8,7 +8,7 @@ import { ProxyLink } from './proxy-link.js';
 import type { Term, WatchedServer } from './watched-server.js';
 
 export class LinkPool {
-  /** The link that takes the new connections to each process of a server. */
+  /** For each server process, the shared link that carries new connections. */
   private readonly newest = new WeakMap<Term, ProxyLink>();
   private readonly links = new Set<ProxyLink>();
 

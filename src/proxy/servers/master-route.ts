@@ -1,12 +1,12 @@
 /**
- * Knows the master that clients use.
+ * Tracks the master that clients use.
  *
- * The sentinels name it, or the members of `vedette serve`, or the servers of such a group (leader-search.ts), and it must confirm its role. There is one exception: after FAILOVER at the master, sentinels need
- * `down-after-milliseconds` and 20 seconds to notice. Meanwhile the route follows the named server to its new master, if that was one
- * of its replicas.
+ * The master is named by the sentinels, by the members of `vedette serve`, or by the servers of such a group (leader-search.ts), and must
+ * confirm its role. There is one exception: after FAILOVER at the master, sentinels need `down-after-milliseconds` plus 20 seconds to
+ * notice. Meanwhile the route follows the named server to its new master, if that was one of its replicas.
  *
- * A failover ends by disconnecting the clients of the old master, so that the outcome of their writes in flight would be unknown.
- * Therefore clients hold their new commands from the moment when a sentinel begins one. A durable master needs no such care.
+ * A failover ends by disconnecting the clients of the old master, which would leave the outcome of their writes in flight unknown. So
+ * clients hold their new commands as soon as a sentinel starts one. A durable master does not need this.
  */
 import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../client/address.js';
 import type { ClientPlatform } from '../../client/connection.js';
@@ -25,7 +25,7 @@ import { WatchedServer, type ServerWatcher } from './watched-server.js';
 const DISCOVERY_RETRY_MS = 100;
 /** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
 const LONGEST_HOLD_MS = 3000;
-/** The successor of a hand-over is a replica for a moment longer. It is asked again after this time, and later less often. */
+/** The first poll interval for the successor in a switchover, which stays a replica slightly longer. Later polls are less frequent. */
 const PROMOTION_POLL_MS = 4;
 const PROMOTION_POLL_SHARE = 0.1;
 /** The wait for the promotion of a server that sentinels have named, and of one that the former master has named. */
@@ -52,10 +52,10 @@ interface Sentinels {
 export class MasterRoute implements Route, ServerWatcher {
   readonly isReadOnly = false;
   discoveryProblem = 'No sentinel has answered yet.';
-  /** Null if the proxy is told its master. */
+  /** The connections to the sentinels; null if the owner sets the master. */
   private readonly sentinels: Sentinels | null;
   private told: HostAndPort | null = null;
-  /** Null until the owner has the proxy's login. */
+  /** Whether the owner is pushing the master; null until the owner has the proxy's login. */
   private isPushed: boolean | null = null;
   private readonly search: LeaderSearch;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
@@ -110,7 +110,7 @@ export class MasterRoute implements Route, ServerWatcher {
     return `${server.name}: ${server.report === null ? server.problem : 'it is a replica'}.`;
   }
 
-  /** A proxy that is told its master needs the answers only for its clients. */
+  /** Whether polling can slow down. A proxy whose owner sets the master needs the responses only for its clients. */
   get isResting(): boolean {
     return this.sentinels === null && this.context.counters.clients === 0 && this.verified() !== null;
   }
@@ -244,7 +244,10 @@ export class MasterRoute implements Route, ServerWatcher {
     return this.told ?? this.sentinels?.discovery.master?.address;
   }
 
-  /** The servers' own words have led to no master. The discovery has no news if its master has stayed the same meanwhile. */
+  /**
+   * Returns to the server that the sentinels named, because following the servers has led to no master. The discovery emits no event if its
+   * master has stayed the same meanwhile.
+   */
   private returnToNamed(server: WatchedServer): void {
     const { named } = this;
     const isLate =
@@ -259,7 +262,7 @@ export class MasterRoute implements Route, ServerWatcher {
       this.use(named, false);
   }
 
-  /** Two servers name each other during a hand-over. So a server that was not seen as master is not left at once. */
+  /** Two servers name each other as master during a switchover. So a server that was never seen as master is not left immediately. */
   private mayBePromotedSoon(server: WatchedServer): boolean {
     return (
       server !== this.lastUsed && this.replicaForMs() < (this.isFollowing ? SUCCESSION_MS : PROMOTION_MS)
@@ -274,7 +277,7 @@ export class MasterRoute implements Route, ServerWatcher {
   private noteMember(address: HostAndPort): void {
     const { members } = this;
     const name = formatAddress(address);
-    // The name server may fail together with the master, so the process learns the address of a successor now.
+    // Resolve a possible successor's address now, because the DNS server may fail together with the master.
     if (!members.delete(name)) learnAddress(this.context.platform.network, address.host);
     members.add(name);
     for (const oldest of members) if (members.size > MOST_MEMBERS) members.delete(oldest);
@@ -304,7 +307,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.update();
   }
 
-  /** An answer to a question from before the last change may be outdated. */
+  /** Handles a leader that the search has found. A response to a request from before the last change may be outdated. */
   private onLeader(address: HostAndPort, askedAtMs: number): void {
     const isUsed = this.server !== null && sameAddress(this.server.address, address);
     if (!isUsed && askedAtMs < this.usedAtMs) return;
@@ -356,13 +359,13 @@ export class MasterRoute implements Route, ServerWatcher {
     this.successor = null;
     this.aside.get(successor)?.cancel();
     this.aside.delete(successor);
-    // Its reports so far were ignored.
+    // Check the successor again, because its reports so far were ignored.
     successor.recheck(() => undefined);
     return successor;
   }
 
   private beginHold(master: HostAndPort): void {
-    // A sentinel that has not heard of the last failover or hand-over may begin one for the former master.
+    // A sentinel that has not heard of the last failover or switchover may start one for the former master.
     const { server } = this;
     if (this.hold !== null || server === null || !sameAddress(server.address, this.toReachable(master)))
       return;
@@ -381,7 +384,7 @@ export class MasterRoute implements Route, ServerWatcher {
     this.update();
   }
 
-  /** Counts and logs a change, and tells the clients. */
+  /** Counts and logs a change of the master, and notifies the clients. */
   private update(): void {
     const usable = this.choose();
     const verdict = this.server === null ? 'leave' : this.verdictOn(this.server);

@@ -11,13 +11,16 @@ import type { WatchedServer } from './watched-server.js';
 
 /** A link without clients is kept this long for the next one. */
 const IDLE_TICKS = 5;
-/** A link is taken for dead with one of its connections if it has been silent this long itself. */
+/** When one of its virtual connections is found dead, the link is considered dead too if it has been silent this long. */
 const SILENT_TICKS = 2;
-/** A connection is silent for longer than this before it is taken for dead. */
+/** A link counts as making progress for this long, which is less than the silence after which a connection is considered dead. */
 const MOVING_TICKS = 3;
 /** After a refusal, for example by a full server, clients get sockets of their own for this long. */
 const REFUSAL_MS = 5000;
-/** A write costs both sides more than several commands, and before a cluster each link gets only a part of a turn. */
+/**
+ * A batch may wait this many turns. A write costs both sides more than several commands, and in a cluster each link gets only part of a
+ * turn's commands.
+ */
 const MOST_BATCH_TURNS = 4;
 const NAME_DIGITS = 32;
 /** A read is handled in pieces of this size, because each of its short frames may cost a write to a client. */
@@ -94,8 +97,8 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
   }
 
   /**
-   * A connection on this link has been silent without a reason. Its client must not get another one here. A link that still brings
-   * replies may only be slow, so it stays for the other clients.
+   * Called when a connection on this link has been silent without a reason. Its client must not get another one here. A link that still
+   * delivers replies may only be slow, so it stays for the other clients.
    */
   suspect(): void {
     this.isRetired = true;
@@ -103,7 +106,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
     if (this.longestSilenceTicks >= SILENT_TICKS) this.close('the link is dead');
   }
 
-  /** The server has said that it has received further bytes. */
+  /** Called when the server has confirmed the receipt of further bytes. */
   noteArrival(): void {
     this.stillTicks = 0;
   }
@@ -140,7 +143,7 @@ export class ProxyLink implements ConnectionHandler, InputOwner, SharedLinkOwner
   }
 
   onConnect(): void {
-    // A name can lead to another server than it did for the proxy's own connection.
+    // A host name can resolve to another server than it did for the control connection.
     const { runId } = this.server;
     const share = ['SESSION', 'SHARE', String(FRAME_VERSION), this.name, ...(runId === null ? [] : [runId])];
     this.handshake = new LinkHandshake(this.context, this.connection, share, (refusal) => {

@@ -18,7 +18,7 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
   /** The seconds since the last frame, or since the attempt began. */
   private ticks = 0;
 
-  /** @param name that of the link */
+  /** @param name the name of the shared link */
   constructor(
     private readonly context: ProxyContext,
     private readonly server: WatchedServer,
@@ -89,7 +89,7 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
     }
     this.ticks = 0;
     this.subflow = this.link.join(this.index, this.connection);
-    // The server joins the connection at its first frame.
+    // Send a probe, because the server adds the connection to the link at its first frame.
     if (this.subflow !== null) this.link.probe(this.subflow);
   }
 }

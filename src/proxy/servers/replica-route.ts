@@ -1,8 +1,8 @@
 /**
- * Chooses a replica for reads, or the master when no replica is fit.
+ * Chooses a replica for reads, or the master when no replica is recent enough.
  *
- * The lag is measured in time. The proxy notes the master's offset at each poll. A replica that has reached one of these offsets has
- * all data of that moment, and its lag is the time since then. So a replica that is frozen or cut off becomes unfit by itself.
+ * The lag is measured in time. The proxy samples the master's offset at each poll. A replica that has reached a sampled offset has all data
+ * up to that sample, and its lag is the time since then. So a replica that is frozen or cut off drops out automatically.
  */
 import { addressTranslation, formatAddress, type HostAndPort } from '../../client/address.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -17,9 +17,9 @@ const FORGET_MS = 5000;
 
 interface Replica {
   readonly server: WatchedServer;
-  /** Whether the master's last report lists it. Otherwise its offset may belong to another history. */
+  /** Whether the master's last report lists this replica. Otherwise its offset may belong to another history. */
   isListed: boolean;
-  /** It has all data that the master had at this time. */
+  /** The replica has all data that the master had at this time. */
   completeAtMs: number;
   isFit: boolean;
 }
@@ -78,7 +78,8 @@ export class ReplicaRoute implements Route, ServerWatcher {
     this.samples.push({ atMs: askedAtMs, offset: report.offset });
     this.sampledTerm = master.term;
     for (const replica of this.replicas.values()) replica.isListed = false;
-    // Any user who may replicate can announce an address, and would get the logins of the proxy and its clients there.
+    // Use only known servers, because any user who may replicate can announce an address, and would receive the logins of the proxy and its
+    // clients there.
     const known = this.context.settings.durableServers?.().map(formatAddress);
     for (const announced of report.replicas)
       if (known?.includes(formatAddress(announced)) !== false)

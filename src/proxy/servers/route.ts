@@ -1,6 +1,6 @@
 import type { WatchedServer } from './watched-server.js';
 
-/** Decides which server the clients of one port use. The proxy tells the clients when an answer may have changed. */
+/** Decides which server the clients of one port use. The proxy notifies the clients when that may have changed. */
 export interface Route {
   /** Whether the port refuses writes. */
   readonly isReadOnly: boolean;

@@ -1,10 +1,10 @@
 /**
- * The replication history of one term of a server, from the `INFO replication` of its periodic checks. It shows whether a later
- * master has a write, also with stock servers: the first offset reported after a reply is at or beyond that write. Pure.
+ * The replication history of one server incarnation, from the `INFO replication` of its periodic checks. It shows whether a later master
+ * has a write, even with stock servers, because the first offset reported after a reply is at or beyond that write. Pure.
  */
 import type { InfoFields } from '../../client/info.js';
 
-/** A client looks its offset up each second, and a check comes every 100 ms. */
+/** Enough samples for a client that looks up its offset each second, with a check every 100 ms. */
 const MAX_SAMPLES = 64;
 
 interface Sample {
@@ -14,12 +14,12 @@ interface Sample {
 }
 
 export class TermHistory {
-  /** A master changes its id when its first replica arrives. */
+  /** The replication ids of this history. A master changes its id when its first replica connects. */
   private readonly replicationIds = new Set<string>();
   private readonly samples: Sample[] = [];
   private latest: InfoFields | null = null;
 
-  /** Null if the server does not tell it. */
+  /** The latest replication offset; null if the server does not report it. */
   get offset(): number | null {
     return this.samples.at(-1)?.offset ?? null;
   }
@@ -34,23 +34,26 @@ export class TermHistory {
     this.add(check, Number(info.get('master_repl_offset')) + margin);
   }
 
-  /** The process has become a replica. Until a full resynchronization it still tells where its own history ends. */
+  /**
+   * Records the end of the history when the process has become a replica. Until a full resynchronization it still reports where its own
+   * history ends.
+   */
   noteEnd(check: number, info: InfoFields): void {
     const offset = this.endIn(info);
     if (offset !== null) this.add(check, offset);
   }
 
-  /** The offset that the first check after this one has told; null if there is none. */
+  /** The offset reported by the first check after the given one; null if there is none. */
   offsetAfter(check: number): number | null {
     return this.samples.find((sample) => sample.check > check)?.offset ?? null;
   }
 
-  /** Whether the server of another term has this history up to an offset. */
+  /** Whether another incarnation has this history up to an offset. */
   isContinuedBy({ latest }: TermHistory, offset: number): boolean {
     return latest !== null && (this.endIn(latest) ?? -1) >= offset;
   }
 
-  /** How far a server has this history; null if it has another one. */
+  /** The offset up to which a server has this history; null if it has a different one. */
   private endIn(info: InfoFields): number | null {
     const has = (field: string): boolean => this.replicationIds.has(info.get(field) ?? '');
     if (has('master_replid')) return Number(info.get('master_repl_offset'));

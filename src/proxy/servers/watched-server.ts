@@ -1,6 +1,6 @@
 /**
- * A data server, and the proxy's own connection to it. That connection learns the role, loads the known scripts into a new process,
- * and interrupts blocked commands. It never carries a client's command, because it has the proxy's login.
+ * A data server, and the proxy's control connection to it. That connection learns the role, loads the known scripts into a new process, and
+ * interrupts blocked commands. It never carries a client's command, because it has the proxy's login.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
@@ -19,29 +19,29 @@ import { readRole, type RoleReport } from '../../client/role-report.js';
 import { TermHistory } from './term-history.js';
 
 const CONNECT_TIMEOUT_MS = 1000;
-/** After this time the connection is made again, because TCP may need minutes to notice that a path works again. */
+/** After this time without a reply the connection is reopened, because TCP may need minutes to notice that a path works again. */
 const REPLY_TIMEOUT_MS = 5000;
-/** A server that has not answered for this long is taken for frozen when clients leave it. */
+/** A server that has not responded for this long is considered frozen when clients leave it. */
 const SILENCE_MS = 500;
-/** The answer of a durable master is late if it takes this much longer than the last one. A successor may come soon. */
+/** A durable master's response is late if it takes this much longer than the previous one. A successor may then appear soon. */
 const LATE_MS = 200;
-/** The same for a master that has a successor. */
+/** Replaces `LATE_MS` for a master that already has a successor. */
 const REPLACED_LATE_MS = 40;
-/** A connection by name that leads to an unexpected server is made again after this time. */
+/** A connection by host name that reaches an unexpected server is reopened after this time. */
 const DOUBT_MS = 1000;
 /** A report that a server is busy holds until the next one is overdue. */
 const BUSY_REPORT_MS = 1500;
-/** The time between two questions while no client needs the answers. */
+/** The poll interval while no client needs the results. */
 export const RESTING_POLL_MS = 1000;
-/** A subscribed proxy without traffic asks only to find a dead connection. */
+/** The poll interval of a subscribed proxy without traffic, which polls only to detect a dead connection. */
 const KEEP_ALIVE_MS = 5000;
-/** See `mayBeDormant`. */
+/** The poll interval of a cluster proxy without clients; see `mayBeDormant`. */
 export const DORMANT_POLL_MS = 10_000;
 const MINOR_RELEASE = /^0\.(\d+)\./;
 /** The errors of a server that will accept the command later. */
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
-/** One process of a server in one role. A restart and a change of the role begin a new term. */
+/** One process of a server in one role. A restart or a role change starts a new incarnation. */
 export interface Term {
   readonly role: RoleReport['role'];
   readonly cursorTag: number;
@@ -53,9 +53,14 @@ export interface ServerWatcher {
   readonly isDormant?: boolean;
   /** Changes are pushed, so the role is verified only when the traffic of a shared link stops. */
   readonly isSubscribed?: boolean;
-  /** The server has reported its role. @param askedAtMs when the question was sent */
+  /**
+   * The server has reported its role.
+   * @param requestedAtMs when the request was sent
+   */
   onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void;
-  /** Whether the server is not what the watcher was told. Its name may have led to another machine, which had that address before. */
+  /**
+   * Whether the server differs from what the watcher expects. Its name may have resolved to another machine, which had that address before.
+   */
   doubts?(server: WatchedServer): boolean;
   onDisconnected(server: WatchedServer): void;
 }
@@ -66,16 +71,16 @@ export class WatchedServer {
   term: Term = { role: 'replica', cursorTag: 0, history: new TermHistory() };
   /** Counts the checks that have begun. */
   checkCount = 0;
-  /** Why there is no report. */
+  /** Why the server has no role report, and so cannot be used. */
   problem = 'it has not answered yet';
 
-  /** Whether the server has said that it takes a shared link from this proxy. */
+  /** Whether the server has said that it accepts a shared link from this proxy. */
   sharesLinks = false;
   isVedette = false;
   isDurable = false;
   /** When the present connection was begun. */
   connectedAtMs = 0;
-  /** Null if the server does not tell it. */
+  /** The server's run id; null if it does not report one. */
   runId: string | null = null;
 
   private connection: ClientConnection | null = null;
@@ -92,10 +97,10 @@ export class WatchedServer {
   /** The `INFO replication` of the check in progress. */
   private replication: InfoFields | null = null;
   private isReplaced = false;
-  /** A group may have a thousand proxies, which must not keep trying its former master. */
+  /** Whether this former master has named its successor. A group may have a thousand proxies, which must not keep polling it. */
   private hasToldSuccessor = false;
   private silence: Timer | null = null;
-  /** Runs from a question until the next answer, also over failed connections. */
+  /** A timer that runs from a request until the next response, even across failed connections. */
   private pathWatch: Timer | null = null;
   private isOutputUnanswered = false;
   private heardAtMs = 0;
@@ -123,14 +128,14 @@ export class WatchedServer {
     return this.askedAtMs !== null && this.context.platform.clock.monotonicMs() - this.askedAtMs > SILENCE_MS;
   }
 
-  /** Its member reports a slow command. */
+  /** Whether the server's member reports a slow command. */
   get isBusy(): boolean {
     const { platform, busyAtMs } = this.context;
     if (busyAtMs.size === 0) return false;
     return platform.clock.monotonicMs() - (busyAtMs.get(this.name) ?? -Infinity) < BUSY_REPORT_MS;
   }
 
-  /** For how long the answer of this durable server has been late; negative if it is not. */
+  /** For how long the response of this durable server has been late; negative if it is not. */
   get lateForMs(): number {
     if (this.askedAtMs === null || this.report === null || !this.isDurable) return -Infinity;
     const lateMs = this.isReplaced ? REPLACED_LATE_MS : LATE_MS;
@@ -142,7 +147,7 @@ export class WatchedServer {
     return this.loadedAdditions === this.context.scripts.additions;
   }
 
-  /** Asks for the role. Calls back when a question that was sent after this call has been answered or has failed. */
+  /** Checks the role again. Calls back when a request sent after this call has succeeded or failed. */
   recheck(callback: () => void): void {
     this.waitingForNextCheck.push(callback);
     this.check();
@@ -152,7 +157,7 @@ export class WatchedServer {
     if (this.poll?.intervalMs === DORMANT_POLL_MS) this.check();
   }
 
-  /** A shared link has sent commands. */
+  /** Called when a shared link has sent commands to this server. */
   noteOutput(): void {
     if (this.silence === null) this.noteInput();
     this.isOutputUnanswered = true;
@@ -166,7 +171,7 @@ export class WatchedServer {
     this.silence ??= timers.after(this.pollIntervalMs, this.checkSilence);
   }
 
-  /** The clients that leave must know soon whether this server still answers. */
+  /** Called when the server has a successor. The clients that leave must know soon whether it still responds. */
   noteReplaced(): void {
     this.hasToldSuccessor = this.context.settings.isToldMaster === true;
     if (this.poll?.intervalMs !== KEEP_ALIVE_MS) return;
@@ -174,13 +179,13 @@ export class WatchedServer {
     this.check();
   }
 
-  /** Sends a command on the proxy's own connection. The reply is null if that is not there, or breaks. */
+  /** Sends a command on the control connection. The reply is null if that connection is down or breaks. */
   ask(args: readonly string[], callback: (reply: Reply) => void): void {
     if (this.connection === null || this.report === null) callback(null);
     else this.connection.ask(args, (_error, reply) => callback(reply));
   }
 
-  /** Ends the blocking command of a connection with an error, which proves that the command has taken nothing. */
+  /** Ends the blocking command of a connection with an error, which proves that the command has popped nothing. */
   unblock(clientId: number): void {
     this.connection?.ask(['CLIENT', 'UNBLOCK', String(clientId), 'ERROR'], (_error, reply) =>
       this.noteDenial('CLIENT UNBLOCK', reply, 'Blocked commands may get an error in a planned failover.'),
@@ -196,7 +201,7 @@ export class WatchedServer {
     });
   }
 
-  /** Takes the section `replication` of INFO. */
+  /** Updates the durable mode from the section `replication` of INFO. */
   noteMode(info: InfoFields): void {
     this.isDurable = info.has('durable_state');
   }
@@ -261,7 +266,10 @@ export class WatchedServer {
     });
   }
 
-  /** A durable master needs no proof of its writes, and a server without a run id has refused INFO. */
+  /**
+   * Requests `INFO replication`, except from a durable master, which needs no proof of its writes, and from a server without a run id,
+   * which has refused INFO.
+   */
   private askForHistory(connection: ClientConnection): void {
     if (this.isDurable || this.runId === null) return;
     connection.ask(['INFO', 'replication'], (error, reply) => {
@@ -328,7 +336,8 @@ export class WatchedServer {
     this.sentLoads = this.context.scripts.loads;
     const { scripts } = this.context;
     const { sources } = scripts;
-    // These are sent before the kind of the server is known. They are all scripts, unless an application makes one for each call.
+    // These scripts are sent before the kind of the server is known. They are all of them, unless an application generates one for each
+    // call.
     const firstSources = scripts.pinnable(sources);
     this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
       this.noteDenial(
@@ -385,8 +394,8 @@ export class WatchedServer {
   }
 
   /**
-   * A client of the replica port can move here at any time. The scripts of EVAL are left out, because an application may
-   * make one for each call.
+   * Loads newly known scripts, because a client of the replica port can move here at any time. EVAL scripts are left out, because an
+   * application may generate one for each call.
    */
   private loadNewScripts(connection: ClientConnection): void {
     const { scripts } = this.context;
@@ -449,7 +458,7 @@ export class WatchedServer {
   noteDenial(command: string, reply: Reply, consequence: string): void {
     if (!(reply instanceof ReplyError) || TEMPORARY.has(reply.code) || this.deniedCommands.has(command))
       return;
-    // A former master ends the commands that have waited for its hand-over with this error.
+    // A former master returns this error to the commands that have waited for its switchover.
     if (reply.code === 'READONLY') return;
     this.deniedCommands.add(command);
     this.context.log.warning(`${this.name} refuses the proxy's ${command}: ${reply.message}. ${consequence}`);

@@ -1,4 +1,4 @@
-/** Reads a master's answers to SESSION OPEN and SESSION RESUME. Any other reply means that there is no session. */
+/** Parses a master's responses to SESSION OPEN and SESSION RESUME. Any other reply means that there is no session. */
 import { readTag } from '../../base/resp/reply-tags.js';
 import { beginningOf, elementsOf, ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
 import type { SessionReport } from '../in-flight/settlement.js';

@@ -15,7 +15,7 @@ export function matchOutcome(
 ): Pick<SessionReport, 'executedEnd' | 'replies'> | Mismatch {
   if (last > sequence.last) return { mismatch: `the master has run ${last} commands of ${sequence.last}` };
   const unanswered = sequence.unanswered();
-  // A new master may be behind the answered commands, because reads are not replicated.
+  // A new master may be behind the commands that have their replies, because reads are not replicated.
   const executedCount = Math.max(0, last - sequence.lastAnswered);
   if (replies.length > executedCount)
     return { mismatch: `the master has ${replies.length} replies for ${executedCount} commands` };

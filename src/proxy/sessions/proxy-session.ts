@@ -18,15 +18,15 @@ import { matchOutcome, type Mismatch } from './outcome-check.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
 const RETRY_MS = 1000;
-/** Replies of this size in all are not worth a command that confirms them. */
+/** Replies up to this total size are not worth a command that confirms them. */
 const FEW_REPLY_BYTES = 192;
-/** The same before a read, which puts no reply into the stream. */
+/** The confirmation threshold before a read, which puts no reply into the replication stream. */
 const FEW_READ_BYTES = 1024;
 const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
 const ZERO = 48;
 const CR = 13;
 
-/** A master that has a write of a session has the client's earlier writes too. */
+/** Whether a new master has the client's writes. One that has a write of a session has the earlier ones too. */
 type WritesVerdict = 'kept' | 'lost' | 'unknown';
 
 interface OpenedSession {
@@ -36,10 +36,10 @@ interface OpenedSession {
 }
 
 export class ProxySession {
-  /** Whether writes can be sent without a look at the session. */
+  /** Whether writes can be sent without checking the session. */
   admitsWrites = false;
 
-  /** It is kept after the end of its link, until the outcome of the commands does not matter any more. */
+  /** The open session. It is kept after its link ends, until the outcome of its commands no longer matters. */
   private opened: OpenedSession | null = null;
   private phase: 'detached' | 'opening' | 'attached' = 'detached';
   private retryAtMs = 0;
@@ -73,7 +73,7 @@ export class ProxySession {
     return true;
   }
 
-  /** Called after {@link prepare} for a command that is not sent without a look. Returns false if it has to wait. */
+  /** Called after {@link prepare} for a command that needs inspection. Returns false if it has to wait. */
   admits(link: ServerLink, kind: Kind, isInTransaction: boolean): boolean {
     if (this.conversation.queue.isInsideCommand) return true;
     if (endsSession(kind)) {
@@ -112,7 +112,7 @@ export class ProxySession {
     link.writer.flush();
   }
 
-  /** Takes the line `@<count>`. */
+  /** Handles the master's notice `@<count>`, its count of the session's writes. */
   noteWrites(bytes: Buffer, start: number, end: number): void {
     let count = 0;
     for (let at = start + 1; at < end && bytes[at] !== CR; at++) count = count * 10 + bytes[at] - ZERO;
@@ -136,7 +136,7 @@ export class ProxySession {
     return context.platform.clock.monotonicMs() >= this.retryAtMs;
   }
 
-  /** Takes the answer to SESSION OPEN. No command of the client is in flight. */
+  /** Handles the response to SESSION OPEN. No command of the client is in flight. */
   onOpened(link: ServerLink, reply: Buffer): void {
     const { sequence } = link.writer;
     const { queue, context } = this.conversation;
@@ -166,13 +166,13 @@ export class ProxySession {
     return this.writes > 0;
   }
 
-  /** The command that asks a new link for the outcome; null without a session. */
+  /** The SESSION RESUME command that asks a new link for the outcome; null without a session. */
   get question(): readonly string[] | null {
     if (this.opened === null) return null;
     return ['SESSION', 'RESUME', this.opened.token, String(this.opened.sequence.lastAnswered)];
   }
 
-  /** Reads the answer to {@link question}. */
+  /** Parses the response to {@link resumeCommand}. */
   readOutcome(
     link: ServerLink,
     reply: Buffer,
@@ -197,8 +197,8 @@ export class ProxySession {
   }
 
   /**
-   * Called when the commands in flight are settled by a report. That a command has not run holds only for the master that says so. So
-   * the session is kept until another one has taken over the commands, and each further link asks again.
+   * Called when a report has settled the commands in flight. "Not run" holds only for the master that says so. So the session is kept until
+   * a new one has taken over the commands, and each further link asks again.
    * @returns the command that frees the session at the master; null if the session is still needed, or unknown there
    */
   release({ executedEnd, sentEnd }: SessionReport): readonly string[] | null {
@@ -228,7 +228,10 @@ export class ProxySession {
     return true;
   }
 
-  /** The mark of a write would carry the unconfirmed replies of earlier reads into the stream. */
+  /**
+   * Whether to confirm replies now. Otherwise the session record of the next write would carry the replies of earlier reads into the
+   * replication stream.
+   */
   private isConfirmationDue(link: ServerLink): boolean {
     const { queue } = this.conversation;
     const isLoneRead = queue.tail === queue.sent + 1 && queue.kindOf(queue.sent) === Kind.Read;
@@ -259,13 +262,16 @@ export class ProxySession {
   }
 }
 
-/** SESSION OPEN cannot be sent inside a transaction, nor between CLIENT CACHING and its command. */
+/**
+ * Whether a command needs an open session first. SESSION OPEN cannot be sent inside a transaction, nor between CLIENT CACHING and its
+ * command.
+ */
 function needsSession(kind: Kind): boolean {
   const effect = effectOf(kind);
   return effect === Effect.Data || effect === Effect.Message || kind === Kind.Multi || kind === Kind.Caching;
 }
 
-/** A session belongs to one user. */
+/** Whether a command ends the session, which belongs to one user. */
 function endsSession(kind: Kind): boolean {
   return kind === Kind.Login || kind === Kind.Reset || kind === Kind.Quit;
 }

@@ -9,7 +9,7 @@ import type { Conversation } from './conversation.js';
 export class BlockedCommand {
   /** An XREAD whose `$` or `+` the proxy has to resolve before it is sent. */
   needsStreamEnds = false;
-  /** See `followsOwnEntry`. */
+  /** Whether an earlier command in flight may add to one of the XREAD's streams. */
   followsOwnEntry = false;
   /** The arguments of an XREAD, with the ids that are known; null for other commands. */
   args: readonly string[] | null = null;
@@ -25,7 +25,7 @@ export class BlockedCommand {
     return this.wasSent && this.args !== null && hasOpenEnd(this.args);
   }
 
-  /** The form in which the command is sent now; null if it goes as it is. */
+  /** The form in which the command is sent now; null if it is sent unchanged. */
   send(command: Buffer, nowMs: number): Buffer | null {
     this.wasSent = true;
     if (this.args === null && nowMs === this.startedAtMs) return null;
@@ -44,7 +44,7 @@ export function blockedCommandOf(
   const args = queue.kindOf(number) === Kind.BlockingRead ? argumentsOf(queue.bytesOf(number)) : [];
   if (streamEndsIn(args).length === 0) return blocked;
   blocked.args = args;
-  // The router of a cluster has asked already.
+  // In a cluster the router has already resolved the stream ids.
   blocked.needsStreamEnds = lane === null;
   blocked.followsOwnEntry = followsOwnEntry(queue, number, args);
   return blocked;

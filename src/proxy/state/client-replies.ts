@@ -9,7 +9,7 @@ import { Confirmations, type Confirmation } from './subscriptions.js';
 
 /** A reply that is too large to wait for its end. */
 interface Stream {
-  /** Whether the client gets it. */
+  /** Whether the reply is forwarded to the client. */
   isPassed: boolean;
   exec: StreamedExec | null;
   readonly laterPushes: Buffer[];
@@ -47,7 +47,7 @@ export class ClientReplies {
     if (kind === Kind.Quit) this.onQuit();
   }
 
-  /** Takes one of the replies to the oldest command, which is SUBSCRIBE or one of its relatives. */
+  /** Handles one of the confirmations for the oldest command, which subscribes or unsubscribes. */
   confirm(confirmation: Confirmation, reply: Buffer): void {
     const { queue, state } = this;
     const { isNew, isLast } = this.confirmations.add(confirmation, queue.bytesOf(queue.head));
@@ -94,7 +94,7 @@ export class ClientReplies {
     }
   }
 
-  /** The next reply or message is only the start of one. */
+  /** Starts streaming a reply or message that is too large to buffer. */
   beginStream(): void {
     this.deliverSettled(this.queue.sent);
     this.stream = { isPassed: false, exec: null, laterPushes: [] };

@@ -13,7 +13,7 @@ import type { Output } from '../framing/output.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 
 const FIRST_CAPACITY = 16;
-/** The kind and the end of a command. */
+/** The size of one queue entry: a command's kind and end position. */
 const ENTRY_BYTES = 9;
 
 export class CommandQueue {
@@ -27,13 +27,13 @@ export class CommandQueue {
   lastBlocking = -1;
   /** Whether {@link settled} has a reply. The hot path asks this, because the size of a map lies two objects away. */
   hasSettled = false;
-  /** Why the bytes after the last command are no command; null if nothing is wrong. */
+  /** Why the bytes after the last command are invalid; null if nothing is wrong. */
   protocolError: string | null = null;
 
   private readonly bytes: ByteQueue;
   private readonly scanner = new CommandScanner();
   private readonly settledReplies = new Map<number, Buffer>();
-  /** Rings, indexed by the low bits of a command's number. */
+  /** Ring buffers of the commands' kinds and ends, indexed by the low bits of a command's number. */
   private kinds = new Uint8Array(FIRST_CAPACITY);
   private ends = new Array<number>(FIRST_CAPACITY).fill(0);
   private mask = FIRST_CAPACITY - 1;
@@ -156,14 +156,14 @@ export class CommandQueue {
     this.bytes.expect(this.scanner.missingBytes);
   }
 
-  /** Whether a part of the only command has arrived since the last call. The server has not seen it, and takes the client for idle. */
+  /** Whether more of the only command has arrived since the last call. The server has not seen it, and considers the client idle. */
   takeUploadProgress(): boolean {
     const before = this.uploadPosition;
     this.uploadPosition = this.scannedPosition;
     return this.isEmpty && this.hasPartial && this.uploadPosition > before;
   }
 
-  /** Adds one whole command whose kind is known. */
+  /** Adds one complete command whose kind is known. */
   appendCommand(source: Buffer, start: number, end: number, kind: Kind): void {
     this.bytes.append(source, start, end);
     this.scannedPosition += end - start;
@@ -214,7 +214,7 @@ export class CommandQueue {
     return Buffer.from(this.buffer.subarray(this.offsetOf(this.sent), this.bytes.end));
   }
 
-  /** Sends all bytes, whatever they are. The queue is of no use afterwards. */
+  /** Sends all bytes without parsing them. The queue is unusable afterwards. */
   sendRest(output: Output): void {
     this.sendBytes(this.keptPosition + this.bytes.length, output);
   }
@@ -274,7 +274,7 @@ export class CommandQueue {
     if (kind === Kind.ByArguments) return kindOfArguments(argumentsOf(this.bytesOf(this.tail)));
     const takesNoArguments =
       kind === Kind.Multi || kind === Kind.Discard || kind === Kind.Reset || kind === Kind.Unwatch;
-    // With arguments such a command only gets an error.
+    // With arguments such a command only gets an error, so it is treated as a read.
     return takesNoArguments && argumentsOf(this.bytesOf(this.tail)).length > 1 ? Kind.Read : kind;
   }
 

@@ -22,10 +22,13 @@ export class ConnectionState {
     psubscribe: new BytesSet(),
     ssubscribe: new BytesSet(),
   };
-  /** Null if the links of this connection ask for no places of messages. */
+  /** The subscriber's position in the message backlog; null if its links request no positions. */
   place: MessagePlace | null = null;
   isMonitor = false;
-  /** The server always replies, because only a reply tells that a command has run. The proxy drops these replies. */
+  /**
+   * The mode of CLIENT REPLY, which the proxy applies itself. The server always replies, because only a reply proves that a command has
+   * run.
+   */
   replyMode: 'on' | 'off' | 'skip' = 'on';
   transaction: Transaction | null = null;
   isWatching = false;
@@ -35,7 +38,10 @@ export class ConnectionState {
   hasWrittenElsewhere = false;
   /** The number of the last WAIT or WAITAOF that has its reply. */
   lastWait = -1;
-  /** The term that has answered writes since then on an earlier link; null if there were none, or the next master has them. */
+  /**
+   * The incarnation that has acknowledged writes on an earlier link since the last WAIT; null if there were none, or the next master has
+   * them.
+   */
   doubtedTerm: Term | null = null;
 
   get isSubscribed(): boolean {
@@ -43,7 +49,7 @@ export class ConnectionState {
     return subscribe.size + psubscribe.size + ssubscribe.size > 0;
   }
 
-  /** Whether the replies to ordinary commands need no look. */
+  /** Whether the replies to ordinary commands need no inspection. */
   get isPlain(): boolean {
     return (
       this.transaction === null &&
@@ -59,7 +65,7 @@ export class ConnectionState {
     this.isWatching = false;
   }
 
-  /** As RESET does. It leaves the name and version of the client's library. */
+  /** Resets the state as RESET does, which keeps the name and version of the client's library. */
   reset(): void {
     this.endTransaction();
     this.login = null;

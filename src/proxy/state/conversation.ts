@@ -1,4 +1,4 @@
-/** The parts of a client that outlive its links. They know nothing of links, and each link works on them. */
+/** The components of a client that outlive its links. They know nothing of links, and each link works on them. */
 import type { RefusalJudge } from '../commands/refusals.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import type { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
@@ -12,11 +12,11 @@ import type { TrackingPeer } from './tracking.js';
 export interface LaneHooks {
   /** Called for each new link, before it gets the state of the connection. */
   onNewLink(): void;
-  /** The command that gives a new link its fence, and ends a link to another node. */
+  /** The command that sets up the fence on a new link, and closes a link that has reached the wrong node. */
   fence(): { readonly command: Buffer; readonly onReply: (reply: Buffer) => void };
   /** Whether the server says with this reply that the slot of a shard channel has moved. */
   isForcedUnsubscription(reply: Buffer): boolean;
-  /** Whether the client goes on although the server has ended the link for this reason. */
+  /** Whether the client continues although the server has closed the link for this reason. */
   outlasts(purpose: string): boolean;
   /** Whether the shard has given all its slots away, and the client's writes with them. */
   readonly hasNoSlots: boolean;
@@ -35,7 +35,7 @@ export interface Conversation {
   readonly peer: TrackingPeer;
   readonly refusals: RefusalJudge;
   readonly writes: AcknowledgedWrites;
-  /** Null before a group. */
+  /** The hooks of a cluster lane; null in the proxy of a group. */
   readonly lane: LaneHooks | null;
 }
 
@@ -44,13 +44,13 @@ export function isOverLimit({ context, queue }: Conversation): boolean {
   return exceedsLimits(context, queue.neededBytes);
 }
 
-/** Whether something waits for a server. */
+/** Whether the client has commands that wait for a server. */
 export function hasCommands(conversation: Conversation): boolean {
   const { queue } = conversation;
   return !queue.isEmpty || (isOverLimit(conversation) && !queue.settled.has(queue.tail));
 }
 
-/** Whether a server sends the client something without being asked. */
+/** Whether the client receives unsolicited messages from a server. */
 export function isListening({ state, peer }: Conversation): boolean {
   return state.isSubscribed || state.isMonitor || peer.isInvolved;
 }

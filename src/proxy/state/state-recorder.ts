@@ -16,7 +16,7 @@ const SCRIPT_FAILED = / script: [0-9a-f]{40}/;
 /** The only errors within a transaction that do not make its EXEC fail. */
 const HARMLESS = /^-ERR (?:MULTI calls can not be nested|WATCH inside MULTI is not allowed)/;
 
-/** Takes the further pieces of a reply to EXEC. */
+/** Receives the further pieces of a streamed reply to EXEC. */
 export type StreamedExec = Pick<ElementStarts, 'add'>;
 
 export class StateRecorder {
@@ -41,7 +41,7 @@ export class StateRecorder {
     return reply;
   }
 
-  /** The client has got replies from an earlier link. No server tracks their keys. */
+  /** Called when the client has received replies from an earlier link, whose keys no server tracks. */
   onRecoveredReplies(): void {
     this.peer.flushCache();
   }

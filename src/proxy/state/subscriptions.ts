@@ -35,7 +35,7 @@ export function confirmationIn(reply: Buffer): Confirmation | null {
 export class Confirmations {
   private expected: number | null = null;
   private received = 0;
-  /** The client may have some of them from an earlier link. */
+  /** How many confirmations the client has received, possibly from an earlier link. */
   private passedOn = 0;
 
   constructor(private readonly state: ConnectionState) {}

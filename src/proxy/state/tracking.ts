@@ -1,6 +1,6 @@
 /**
- * Client-side caching over a change of the server. No server knows what a client without a link has cached, so the client is told at once
- * to drop its whole cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
+ * Keeps client-side caching correct across a change of server. No server knows what a client without a link has cached, so the client is
+ * immediately told to flush its cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
  */
 import { isWord } from '../../base/resp/ascii.js';
 import { encodeReply } from '../own-replies.js';
@@ -14,13 +14,13 @@ const FLUSH_MESSAGE = encodeReply(
 );
 
 export interface Tracking {
-  /** The commands that have switched it on. Each may add prefixes. */
+  /** The commands that have switched tracking on. Each may add prefixes. */
   readonly commands: readonly (readonly string[])[];
   /** The client that gets the invalidations; null without REDIRECT; `unknown` if that is no client of this proxy. */
   readonly receiver: TrackingPeer | 'unknown' | null;
 }
 
-/** The place where a client is connected at the moment. */
+/** The server and the connection id at which a client is currently connected. */
 export interface Place {
   readonly server: WatchedServer;
   readonly term: Term;
@@ -30,7 +30,7 @@ export interface Place {
 export interface PeerEvents {
   /** Sends the client a message between two replies. */
   push(message: Buffer): void;
-  /** The server sends this client's invalidations to a connection that has ended. */
+  /** Called when the connection that receives this client's invalidations has ended. */
   onReceiverLost(): void;
 }
 
@@ -39,13 +39,13 @@ export class TrackingPeer {
   tracking: Tracking | null = null;
   place: Place | null = null;
   isClosed = false;
-  /** The id that a server has told the client; null if the client has never asked. */
+  /** The id that a server has reported to the client; null if the client has never asked. */
   private toldId: number | null = null;
   private hasHadTrackers = false;
   /** The clients whose invalidations are redirected to this one. */
   private readonly trackers = new Set<TrackingPeer>();
 
-  /** @param peersById the clients of the proxy by the id that a server has told them */
+  /** @param peersById the clients of the proxy by the id that a server has reported to them */
   constructor(
     private readonly peersById: Map<number, TrackingPeer>,
     private readonly state: ConnectionState,
@@ -129,7 +129,7 @@ export class TrackingPeer {
   }
 }
 
-/** The command with the id that the receiver has at its present place. Without one it has an id that no connection has. */
+/** The command with the id of the receiver's current link. Without a link it gets an id that no connection has. */
 export function withReceiverId(args: readonly string[], place: Place | null): readonly string[] {
   const index = redirectIndex(args);
   return index < 0 ? args : args.with(index, String(place?.clientId ?? -1));

@@ -4,11 +4,11 @@ import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { pooledCopy } from '../framing/buffer-pool.js';
 
-/** The objects around the bytes of a command. */
+/** The estimated memory overhead of one queued command. */
 const OVERHEAD_BYTES = 128;
 
 export interface QueuedCommand {
-  /** Its place in the reply to EXEC. */
+  /** The command's index in the reply to EXEC. */
   readonly index: number;
   readonly kind: Kind;
   readonly bytes: Buffer;
@@ -26,7 +26,7 @@ export class Transaction {
   /** The buffers of large plain commands. No other command has one, because its bytes may be needed after {@link free}. */
   private readonly holds: SharedBuffer[] = [];
 
-  /** @param firstNumber the number of its MULTI */
+  /** @param firstNumber the command number of the transaction's MULTI */
   constructor(
     private readonly context: ProxyContext,
     readonly firstNumber: number,

@@ -92,7 +92,7 @@ function doReplicaOf(replication: Replication, client: Client, args: string[]): 
   reply.ok();
 }
 
-/** In a durable group the reply comes when the members have answered. In a transaction nothing can wait. */
+/** REPLICAOF NO ONE. In a durable group the reply comes after the election, except in a transaction, which cannot block. */
 function becomeMaster(replication: Replication, client: Client): void {
   const { reply, server } = client;
   if (replication.role === null) {

@@ -66,7 +66,7 @@ export function syncCommands(replication: Replication): CommandSpec[] {
 }
 
 function doReplconf(replication: Replication, client: Client, request: Request): void {
-  // The first forms come with each write, so they are read without strings.
+  // The first forms arrive with every write, so they are matched without allocating strings.
   if (client.isTrusted && isRecord(request, SESSION_RECORD_PREFIX))
     replication.onSessionRecord(request, client.kind === 'master');
   else if (client.kind === 'master' && isRecord(request, MESSAGE_RECORD_PREFIX))
@@ -162,9 +162,10 @@ function slotRecordIn(option: string, value: string): string | null {
 }
 
 /**
- * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [RECEIVED offset] [RANK rank] [COUNT MEMORY]: gets no reply, and is ignored if the client
- * is no replica. A durable group counts on the replica only up to the limit. UNSAVED also says that its last record is not on disk yet.
- * RECEIVED shows progress within a command that takes seconds to arrive, so that the replica is not taken for lost. RANK (batch-rank.ts) holds until it is said again.
+ * REPLCONF ACK offset [FACK offset] [LIMIT|UNSAVED offset] [RECEIVED offset] [RANK rank] [COUNT MEMORY]: gets no reply, and is ignored if
+ * the client is not a replica. A durable group counts the replica's acknowledgement only up to the limit. UNSAVED also says that its last
+ * membership record is not on disk yet. RECEIVED shows progress within a command that takes seconds to arrive, so that the replica is not
+ * considered lost. RANK (batch-rank.ts) holds until it is sent again.
  */
 function acknowledge(replication: Replication, client: Client, request: Request, at: number): void {
   const session = replication.replicas.of(client);
@@ -226,7 +227,7 @@ function setOption(
       else if (isWord(value, INTERLEAVING_CAPABILITY)) options.takesInterleaved = true;
       else if (isWord(value, REDIS_8_CAPABILITY)) options.isRedis8 = true;
       return true;
-    // Redis 8 says with these that it would also take a snapshot without compression or checksum.
+    // Redis 8 announces with these options that it would also accept a snapshot without compression or checksum.
     case 'rdb-no-compress':
     case 'rdb-no-checksum':
       options.isRedis8 = true;

@@ -1,8 +1,8 @@
 /**
- * One consistency check, at the master. It waits until all servers can hash, begins a round, and collects their fingerprints. If these
+ * One consistency check, at the master. It waits until all servers can hash, starts a round, and collects their fingerprints. If these
  * differ, a second round confirms that and lists the keys of some differing buckets.
  *
- * Only fingerprints of the same round are compared. A server without one is unanswered, and never counts as differing.
+ * Only fingerprints of the same round are compared. A server without one is reported as `unanswered`, and never as differing.
  */
 import { maxOf, minOf } from '../../base/platform/arrays.js';
 import { Comparison } from './comparison.js';
@@ -15,7 +15,7 @@ const LINK_LIMIT_MS = 10_000;
 const LAG_LIMIT_MS = 60_000;
 const SNAPSHOT_LIMIT_MS = 600_000;
 const MOST_INTERRUPTIONS = 5;
-/** These bound the size of an answer, and the time to compare it. */
+/** These two limits bound the size of a response, and the time to compare it. */
 const MOST_LISTED_BUCKETS = 256;
 const USUAL_LISTED_KEYS = 4000;
 const LEAST_BUCKETS = 16;

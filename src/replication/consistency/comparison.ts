@@ -19,7 +19,7 @@ export class Comparison {
     this.agreeingCount = digests.length - this.differing.length;
   }
 
-  /** The most common fingerprint, because the master can be the wrong one too. It only wins a tie. */
+  /** The reference is the most common fingerprint, because the master can be the wrong one too. The master only wins a tie. */
   chooseReference(digests: readonly NamedDigest[]): NamedDigest {
     const votesFor = ({ sums }: Digest): number => digests.filter((other) => other.sums === sums).length;
     return digests.reduce((best, each) => (votesFor(each) > votesFor(best) ? each : best));

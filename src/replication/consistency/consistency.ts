@@ -1,7 +1,7 @@
 /**
- * A server's share in the consistency checks of its durable group (protocol.ts). Each server hashes its dataset when the stream says so.
- * The master also runs the checks, on request and every `consistency-check-interval`. Nothing is repaired without an operator,
- * but a server that differs from the majority is elected only as a last resort.
+ * A server's part in the consistency checks of its durable group (protocol.ts). Each server hashes its dataset at a record in the
+ * replication stream. The master also runs the checks, on request and every `consistency-check-interval`. Nothing is repaired without an
+ * operator, but a server that differs from the majority is elected only as a last resort.
  */
 import { parseJson } from '../../base/platform/json-shapes.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -33,7 +33,7 @@ import {
 } from './protocol.js';
 
 const STEP_MS = 100;
-/** How often a server looks whether a check is due. A new group has its first one after this time. */
+/** How often a server tests whether a consistency check is due. A new group has its first check after this time. */
 const SCHEDULE_MS = 600_000;
 /** A check that has not passed is repeated after this time at the latest. */
 const REPEAT_MS = 3_600_000;
@@ -63,7 +63,7 @@ export class Consistency {
       write: (info) => this.lastResult.writeInfo(info),
     });
     replication.datasetListeners.push((event) => {
-      // The walk would keep the former dataset in memory.
+      // Cancel, because the running fingerprint walk would keep the discarded dataset in memory.
       if (event === 'given-up') this.cancel();
     });
     server.closeListeners.push(() => this.cancel());
@@ -82,7 +82,7 @@ export class Consistency {
     return outvoted !== null && outvoted.length > 0 && outvoted.includes(this.ownName);
   }
 
-  /** Takes a record of the master's stream, without its prefix. */
+  /** Handles a consistency record from the master's stream, given without its prefix. */
   onRecord(json: string): void {
     const record = parseJson(json, recordShape);
     if (record !== null && this.replication.group.isEnabled) this.apply(record);
@@ -235,7 +235,10 @@ export class Consistency {
     this.round = { id: round.id, walk };
   }
 
-  /** Under an id that the master does not know, the replica gets a snapshot. Until then it keeps its data and its place in elections. */
+  /**
+   * Forces a full resynchronisation by switching to a replication id that the master does not know. Until the snapshot arrives, the replica
+   * keeps its data and its position in elections.
+   */
   private resynchronize(): boolean {
     const { role, history, replicas } = this.replication;
     if (role?.link.isUp !== true) return false;

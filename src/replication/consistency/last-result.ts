@@ -14,12 +14,12 @@ export class LastResult {
     private readonly groupId: () => string,
   ) {}
 
-  /** A cluster node may have moved to another shard since its last check. */
+  /** The last result; null if it belongs to another group, because a cluster node may have moved to another shard since. */
   get summary(): Summary | null {
     return this.known?.group === this.groupId() ? this.known.summary : null;
   }
 
-  /** A torn file only brings the next check forward. */
+  /** Loads the result from its file. A torn file only makes the next check come sooner. */
   load(): void {
     this.withFile('read', (path) => {
       const { disk } = this.server.platform;

@@ -1,4 +1,4 @@
-/** One server in a check, as the master sees it. */
+/** One server in a consistency check, as the master sees it. */
 import { parseJson } from '../../base/platform/json-shapes.js';
 import type { Address } from '../../base/platform/platform.js';
 import type { CommandLink } from '../../client/command-link.js';
@@ -8,14 +8,14 @@ import { openPeerLink } from '../peer-link.js';
 import { FINGERPRINT_VERSION, participationShape, UNSUPPORTED, type Participation } from './protocol.js';
 
 export class Participant {
-  /** Null while a request is pending. */
+  /** The server's last response; null while a request is pending. */
   answer: Participation | null = null;
-  /** Why it takes no further part. */
+  /** Why the server was dropped from the check; null while it takes part. */
   problem: string | null = null;
-  /** The rounds that had to be repeated because of it. */
+  /** The number of rounds that had to be repeated because of this server. */
   interruptions = 0;
 
-  /** @param read answers for this server itself */
+  /** @param read returns the response of the local server */
   constructor(
     readonly name: string,
     private readonly read: (roundId: string) => Participation | null,

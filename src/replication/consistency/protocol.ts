@@ -18,7 +18,7 @@ export const FINGERPRINT_VERSION = 1;
 export const MOST_BUCKETS = 16_384;
 export const UNSUPPORTED = 'it runs a release without this check';
 
-/** `incomplete`: those that have answered agree. */
+/** The outcome of a check. `incomplete`: some servers did not respond, and the others agree. */
 export type Outcome = 'consistent' | 'incomplete' | 'inconsistent';
 
 const names = v.array(v.string());
@@ -32,15 +32,15 @@ const roundShape = v.object({
 export type Round = Shaped<typeof roundShape>;
 
 export const summaryShape = v.object({
-  /** Orders the results of a group, whatever the clocks of its masters say. */
+  /** Term and offset order the results of a group, whatever the clocks of its masters say. */
   term: count,
   offset: count,
   atMs: count,
-  /** The members whose data are not those of the majority, or without one those of the master. */
+  /** The members whose data differ from the majority's, or from the master's if there is no majority. */
   differing: names,
   hasMajority: v.boolean(),
   unanswered: names,
-  /** Read it with {@link outvotedIn}. */
+  /** The members that differed when last compared with a majority. Read it with {@link outvotedIn}. */
   outvoted: v.optional(names),
 });
 /** The result that all servers remember. */
@@ -50,7 +50,7 @@ export const recordShape = v.object({ round: v.optional(roundShape), result: v.o
 export type VerifyRecord = Shaped<typeof recordShape>;
 
 const digestShape = v.object({
-  /** In base64. */
+  /** The hashes of the buckets, in base64. */
   sums: v.string(),
   listed: v.nullable(v.array(v.strictTuple([v.string(), v.number(), v.string(), v.string()]))),
 });
@@ -70,7 +70,7 @@ export type Participation = Shaped<typeof participationShape>;
 const differenceShape = v.object({
   member: v.string(),
   database: v.number(),
-  /** As bytes. */
+  /** The key, as a latin1 string of its bytes. */
   key: v.string(),
   kind: v.picklist(['missing', 'extra', 'different']),
 });

@@ -1,9 +1,9 @@
 /**
  * Whether one dataset has all acknowledged writes of another. Pure. **Only `contains` permits a destructive step without consent.**
  *
- * Labels can only rule that answer out, because a clone and a rolled-back volume have the label of the original. The evidence
- * for it is always a shared replication history that reaches the other dataset's last write. Terms, key names and key counts
- * are none: a rolled-back group reaches the same ones again with other writes.
+ * Labels can only rule that result out, because a clone and a rolled-back volume have the label of the original. The evidence for it is
+ * always a shared replication history that reaches the other dataset's last write. Terms, key names and key counts are no evidence: a
+ * rolled-back group reaches the same ones again with other writes.
  */
 import { sharedPoint } from './histories.js';
 import { shortId, type DatasetIdentity, type DatasetLabel, type ShardPosition } from './identity.js';
@@ -28,7 +28,7 @@ export function compareDatasets(candidate: DatasetIdentity, known: DatasetIdenti
   const [own, other] = [candidate.label, known.label];
   if (own !== null && other !== null && own.id !== other.id) return ofOtherDataset(own, other);
   const positions = comparePositions(candidate, known);
-  // A dataset without a label is from before the first one.
+  // A dataset without a label predates the first label.
   if (own === null || own.branch.base === (other?.branch.base ?? own.id)) return positions;
   if (positions.relation === 'lacks-writes') return positions;
   if (other === null) return unknown('it has been restored or separated');
@@ -38,8 +38,8 @@ export function compareDatasets(candidate: DatasetIdentity, known: DatasetIdenti
 }
 
 /**
- * Whether `candidate` has the roles that were given to `known`. They outlast a restore and `accept-loss`, and no clone that was
- * separated inherits them. Null if one has no label; only `contains` shows it then.
+ * Whether `candidate` has the roles that were given to `known`, such as owning a backup location. Roles survive a restore and
+ * `accept-loss`, and a separated clone does not inherit them. Null if one has no label; only `contains` shows it then.
  */
 export function isSameGroup(candidate: DatasetIdentity, known: DatasetIdentity): boolean | null {
   return candidate.label === null || known.label === null ? null : candidate.label.id === known.label.id;

@@ -1,4 +1,4 @@
-/** The replication histories of a dataset: their text, their fields in INFO, and the point where two lists part. Pure. */
+/** The replication histories of a dataset: their text form, their fields in INFO, and the point where two lists diverge. Pure. */
 import type { InfoFields } from '../../client/info.js';
 import { NO_REPLICATION_ID, parseReplicationId, type Offset, type PreviousHistory } from '../identity.js';
 
@@ -11,12 +11,12 @@ export interface HistoryEnd {
 /** The last position that two datasets have in common. */
 export interface SharedPoint {
   readonly offset: number;
-  /** The place of its history in each list. */
+  /** The index of the shared history in each list. */
   readonly ownIndex: number;
   readonly otherIndex: number;
 }
 
-/** Both lists have the newest history first. Null if they share none. */
+/** The last position that two lists of histories share; null if they share none. Both lists have the newest history first. */
 export function sharedPoint(own: readonly HistoryEnd[], other: readonly HistoryEnd[]): SharedPoint | null {
   for (const [ownIndex, { replid, end }] of own.entries()) {
     const otherIndex = other.findIndex((history) => history.replid === replid);
@@ -29,7 +29,7 @@ export function formatHistories(histories: readonly HistoryEnd[]): string {
   return histories.map(({ replid, end }) => `${replid}:${end}`).join();
 }
 
-/** Leaves out what {@link formatHistories} does not write. */
+/** Parses a list of histories, skipping entries that {@link formatHistories} does not write. */
 export function parseHistories(text: string): PreviousHistory[] {
   return text.split(',').flatMap((entry) => {
     const [id, end] = entry.split(':');
@@ -43,7 +43,7 @@ export function historyOf(id: string | undefined, end: number): PreviousHistory[
   return replid !== null && Number.isSafeInteger(end) && end > 0 ? [{ replid, end: end as Offset }] : [];
 }
 
-/** The present history first. Stock servers show at most two. Empty if INFO lacks the present one. */
+/** The replication histories in INFO, the current one first. Stock servers show at most two. Empty if INFO lacks the current one. */
 export function historiesInInfo(info: InfoFields): PreviousHistory[] {
   const present = historyOf(info.get('master_replid'), Number(info.get('master_repl_offset')) + 1);
   if (present.length === 0) return [];

@@ -25,9 +25,9 @@ export const labelShape = v.object({
     number: count,
     /** One of {@link BRANCH_CAUSES}. A later release may have more. */
     cause: v.pipe(v.string(), v.regex(/^[a-z-]{1,32}$/)),
-    /** Where its data came from. Null for a founding, and for a restore of a backup without a label. */
+    /** Where the branch's data came from. Null for a founding, and for a restore of a backup without a label. */
     origin: v.nullable(originShape),
-    /** The latest branch that `accept-loss` did not start. Positions tell nothing about the writes before it. */
+    /** The latest branch that `accept-loss` did not start. Positions say nothing about the writes before it. */
     base: hex,
   }),
 });
@@ -36,7 +36,7 @@ export type DatasetLabel = Shaped<typeof labelShape>;
 const historyShape = v.object({ replid: v.string(), end: count });
 
 export const shardPositionShape = v.object({
-  /** The present history first. Empty if the server does not tell, or is loading. */
+  /** The shard's replication histories, the current one first. Empty if the server does not report them, or is loading. */
   histories: v.array(historyShape),
   /**
    * No acknowledged write lies at or after this point of one of the histories; what follows are heartbeats, or writes that a
@@ -47,9 +47,12 @@ export const shardPositionShape = v.object({
   slots: v.nullable(v.array(v.strictTuple([count, count]))),
   /** The id of the shard's durable group. */
   durableGroup: v.optional(hex),
-  /** The master's process. It stands in for the history of a stock master, which takes a new id whenever it makes or frees its backlog. */
+  /**
+   * The run id of the master's process. It stands in for the history of a stock master, which gets a new replication id whenever it creates
+   * or frees its backlog.
+   */
   runId: v.optional(v.string()),
-  /** Never evidence that a dataset has a write. */
+  /** The number of keys. It is never evidence that a dataset has a write. */
   keyCount: v.optional(count),
 });
 export type ShardPosition = Shaped<typeof shardPositionShape>;
@@ -70,7 +73,7 @@ export function labelAfterLoss(label: DatasetLabel, branchId: string): DatasetLa
   return { id: label.id, branch: nextBranch(label, branchId, 'accept-loss', originOf(label)) };
 }
 
-/** @param origin that of the backup */
+/** @param origin the dataset and branch of the backup */
 export function labelAfterRestore(
   label: DatasetLabel,
   branchId: string,
@@ -79,7 +82,10 @@ export function labelAfterRestore(
   return { id: label.id, branch: nextBranch(label, branchId, 'restore', origin) };
 }
 
-/** For a new group that has waited because of signs of other data. @param origin the dataset that an operator has given up */
+/**
+ * The label of a new group that starts empty after it has waited because of evidence of other data.
+ * @param origin the dataset that an operator has given up
+ */
 export function labelAfterEmptyStart(
   label: DatasetLabel,
   branchId: string,

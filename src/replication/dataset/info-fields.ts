@@ -1,4 +1,4 @@
-/** A dataset's identity in INFO: reads it from any server, and has the fields that a member's server adds. Pure. */
+/** A dataset's identity in INFO: parses it from any server's INFO, and formats the fields that a member's server adds. Pure. */
 import * as v from 'valibot';
 import { hex } from '../../base/platform/json-shapes.js';
 import { fieldsOfValue, keyCountIn, type InfoFields } from '../../client/info.js';
@@ -27,7 +27,7 @@ export function identityInInfo(info: InfoFields, slots: ShardPosition['slots'] =
   return { label: labelInInfo(info), shards: [position] };
 }
 
-/** The position of a copy that has a shard's stream up to an offset, such as a snapshot or a follower. */
+/** The position of a dataset that has a shard's stream up to an offset, such as a snapshot or a follower. */
 export function positionInStream(shard: ShardPosition, replid: string, offset: number): ShardPosition {
   const index = shard.histories.findIndex((history) => history.replid === replid);
   const present = { replid, end: offset + 1 };

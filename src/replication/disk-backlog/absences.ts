@@ -1,4 +1,4 @@
-/** The replicas that may come back for the stream. Pure. */
+/** The disconnected replicas that may come back for a partial resynchronisation. Pure. */
 
 interface Absence {
   /** The replica has at most this offset. */
@@ -6,13 +6,13 @@ interface Absence {
   readonly sinceMs: number;
 }
 
-/** The clients that have asked for the stream choose their names. */
+/** The number is limited, because the clients that request the stream choose their own names. */
 const MOST_ABSENCES = 256;
 
 export class Absences {
   private readonly byName = new Map<string, Absence>();
 
-  /** An absence that has begun already stays as it is. */
+  /** Records that a replica is absent. An absence that is already recorded stays as it is. */
   begin(name: string, offset: number, nowMs: number): void {
     if (!this.byName.has(name) && this.byName.size < MOST_ABSENCES)
       this.byName.set(name, { offset, sinceMs: nowMs });

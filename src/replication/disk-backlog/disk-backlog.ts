@@ -1,5 +1,5 @@
 /**
- * The append-only log as the long backlog: how far back it serves a partial resynchronisation, and which increments stay for that
+ * The AOF as a long replication backlog: how far back it serves a partial resynchronisation, and which incremental files are kept for that
  * after a rewrite has replaced them.
  */
 import { SHORT_ABSENCE_MS, SILENCE_MS } from '../../failover/durable/times.js';
@@ -16,27 +16,32 @@ import { Absences } from './absences.js';
 import { DiskCursor, type DiskCursorContext } from './disk-cursor.js';
 import { StreamRecorder } from './stream-recorder.js';
 
-/** A member that has failed is `away` in the record well within this time. */
+/** A member that has failed is recorded as out of sync (`away`) well within this time. */
 const UNNOTICED_SECONDS = Math.ceil((2 * (SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
-/** Slow writes cause many rewrites with small increments. Each is looked at every second, and is in the index of all later ones. */
+/**
+ * Slow writes cause many rewrites with small incremental files. Their number is limited, because each is examined every second, and is in
+ * the index of all later ones.
+ */
 const MOST_KEPT_INCREMENTS = 64;
-/** The name of the replicas for which an earlier process has kept increments. */
+/** The placeholder name of the replicas for which an earlier process has kept incremental files. */
 const EARLIER_REPLICAS = '';
 
 interface StreamReader extends Pick<DiskCursorContext, 'examine' | 'onReadable'> {
-  /** The reader closes the cursor then. */
+  /** Called if reading fails. The reader then closes the cursor. */
   readonly onFailed: (reason: string) => void;
 }
 
 export class DiskBacklog {
   readonly recorder: StreamRecorder;
-  /** The size of the increments that stay only for replicas. */
+  /** The size of the incremental AOF files that are kept only for replicas. */
   keptBytes = 0;
   /** The partial resynchronisations that have begun on the disk. */
   resumeCount = 0;
-  /** All servers of a durable group know these from its record, so the next master has the increments too. */
+  /**
+   * The out-of-sync members. All servers of a durable group know them from its record, so the next master keeps the incremental files too.
+   */
   private readonly awayMembers = new Absences();
-  /** The other replicas of this server, for `repl-backlog-ttl`. */
+  /** The other disconnected replicas of this server, remembered for `repl-backlog-ttl`. */
   private readonly goneReplicas = new Absences();
   /** The offsets of the last seconds in which the group had a master, the oldest first. */
   private readonly recentOffsets: number[] = Array.from({ length: UNNOTICED_SECONDS }, () => 0);
@@ -90,7 +95,7 @@ export class DiskBacklog {
         onReadable,
         onDamage: (span, reason) => {
           recorder.drop(recorder.spans.indexOf(span) + 1);
-          // The next start would fail at the same place.
+          // Rewrite the AOF, because the next start would fail at the same byte.
           if (span.sequence >= this.firstLoadedSequence) aof.rewrites.schedule();
           onFailed(`${this.nameOf(span)} cannot be read ${reason}`);
         },
@@ -119,7 +124,7 @@ export class DiskBacklog {
     if (this.keptBytes < bytesBefore) aof.directory.deleteHistory(() => undefined);
   }
 
-  /** A copy of all data is cheaper than more of the stream. */
+  /** How many bytes of the stream to serve from disk. Beyond that a full resynchronisation is cheaper. */
   private get reachBytes(): number {
     return Math.max(this.server.config.values['repl-backlog-disk-size'], this.aof.baseBytes);
   }
@@ -130,12 +135,12 @@ export class DiskBacklog {
     return Math.max(spans.at(0)?.offset ?? Infinity, writtenOffset - this.reachBytes);
   }
 
-  /** Earlier increments have been replaced. */
+  /** The sequence number of the first incremental file that a restart loads. Earlier ones have been replaced by a rewrite. */
   private get firstLoadedSequence(): number {
     return this.aof.directory.manifest.increments.at(0)?.sequence ?? 0;
   }
 
-  /** No replica is expected to ask for the stream up to this offset. */
+  /** No replica is expected to request the stream up to this offset. */
   private get unneededOffset(): number {
     const { firstOffset, awayMembers, goneReplicas } = this;
     const { aofLastWriteOk, aofLastRewriteOk } = this.server.persistenceStatus;
@@ -153,7 +158,7 @@ export class DiskBacklog {
     return offset;
   }
 
-  /** Returns the replaced increments that stay, and drops the spans of all others. */
+  /** Returns the replaced incremental files that are kept, and drops the spans of all others. */
   private chooseKept(): LogFile[] {
     const { recorder, firstLoadedSequence, reachBytes } = this;
     const { directory } = this.aof;
@@ -168,7 +173,8 @@ export class DiskBacklog {
       const file = directory.manifest.history.find(({ name }) => name === this.nameOf(span));
       const keptBytes = this.keptBytes + (directory.sizeOf(this.nameOf(span)) ?? 0);
       const endOffset = recorder.spans.at(place + 1)?.offset ?? recorder.writtenOffset;
-      // An increment grows to the size of the base, and stays whole for its last byte.
+      // Allow twice the reach, because an incremental file grows to the size of the base, and is kept entirely even if only its last byte
+      // is needed.
       const isTooMuch = keptBytes > 2 * reachBytes || kept.length === MOST_KEPT_INCREMENTS;
       if (file === undefined || endOffset <= unneededOffset || isTooMuch) {
         recorder.drop(place + 1);

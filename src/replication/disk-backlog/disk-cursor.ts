@@ -1,6 +1,6 @@
 /**
- * The position of a replica that is behind the backlog in memory. It reads the log, one block a turn and only as fast as the
- * replica takes it, until the newer half of the backlog has the next byte.
+ * The cursor of a replica that is behind the in-memory backlog. It reads the AOF, one block per turn and only as fast as the replica
+ * consumes it, until the newer half of the backlog has the next byte.
  */
 import type { Span } from '../../engine/persistence/aof/backlog-index.js';
 import type { FileHandle, Platform } from '../../base/platform/platform.js';
@@ -16,10 +16,13 @@ export interface DiskCursorContext {
   readonly recorder: StreamRecorder;
   readonly backlog: Backlog;
   readonly pathOf: (span: Span) => string;
-  /** Gets whole commands before they can be read. It may close the cursor. @param offset that before their first byte */
+  /**
+   * Receives complete commands before they can be read. It may close the cursor.
+   * @param offset the offset before their first byte
+   */
   readonly examine: (commands: Buffer, offset: number) => void;
   readonly onReadable: () => void;
-  /** The owner closes the cursor after these two. */
+  /** The owner closes the cursor after `onCorruption` or `onDropped`. */
   readonly onDamage: (span: Span, reason: string) => void;
   readonly onDropped: () => void;
 }
@@ -32,7 +35,7 @@ export class DiskCursor implements StreamCursor {
   private isFetching = false;
   private isClosed = false;
 
-  /** @param offset that of the last byte which the replica has */
+  /** @param offset the offset of the last byte that the replica has */
   constructor(
     private readonly context: DiskCursorContext,
     private offset: number,
@@ -56,7 +59,7 @@ export class DiskCursor implements StreamCursor {
       this.offset += bytes.length;
       return bytes;
     }
-    // Only here, between two commands, because a filler differs from the message in memory.
+    // Switch to memory only between two commands, because the filler for a pub/sub message differs from the message in memory.
     if (this.continuesInMemory) {
       this.closeFile();
       this.decoder = new SpanDecoder();
@@ -75,7 +78,10 @@ export class DiskCursor implements StreamCursor {
     this.inMemory?.close();
   }
 
-  /** Bytes in memory count for the replica's output limit, which may be no larger than the backlog. */
+  /**
+   * Whether to switch to the in-memory backlog. Bytes there count toward the replica's output limit, which may be no larger than the
+   * backlog.
+   */
   private get continuesInMemory(): boolean {
     const { offset } = this;
     const { backlog, recorder } = this.context;

@@ -1,4 +1,7 @@
-/** Turns the bytes of a span into those of the stream. It gives out no byte before the checksum in its mark has confirmed it. Pure. */
+/**
+ * Decodes a span of the AOF into the bytes of the replication stream. It returns no byte before the checksum in the next position mark has
+ * confirmed it. Pure.
+ */
 import { EDITS_PREFIX, type Span } from '../../engine/persistence/aof/backlog-index.js';
 import { extendChecksum, formatChecksum } from '../../engine/persistence/aof/checksum.js';
 import { isMark, isMarkWith, offsetOfMark } from '../../engine/persistence/aof/position-marks.js';
@@ -7,9 +10,9 @@ import { Request } from '../../base/resp/request.js';
 import { applyEdits } from './stream-edits.js';
 import { LARGEST_SECTION_BYTES } from './stream-recorder.js';
 
-/** So much is read and decoded in one turn, unless a section is larger. */
+/** The bytes that are read and decoded in one turn, unless a section is larger. */
 const BLOCK_BYTES = 128 * 1024;
-/** A section with its edits, which may repeat all of the stream in base64. */
+/** The maximum size of a section with its edits, which may repeat all of the stream in base64. */
 const LARGEST_INPUT_BYTES = 3 * LARGEST_SECTION_BYTES;
 const LF = 10;
 const HASH = 35;
@@ -17,7 +20,7 @@ const HASH = 35;
 export class SpanDecoder {
   /** The offset of the last byte that was decoded. */
   offset = 0;
-  /** Why the rest of the span cannot be decoded; null without a reason. */
+  /** Why the rest of the span cannot be decoded; null if no corruption was found. */
   damage: string | null = null;
   private readonly request = new Request();
   private input = NO_BYTES;
@@ -26,13 +29,13 @@ export class SpanDecoder {
   private sectionStart = 0;
   private at = 0;
   private end = 0;
-  /** Of the file before the section. */
+  /** The checksum of the file before the current section. */
   private checksum = 0;
   private edits: string[] = [];
   private output = NO_BYTES;
   private outputBytes = 0;
 
-  /** The file is sound up to this length. */
+  /** The file is verified up to this length. */
   get checkedBytes(): number {
     return this.bytesBefore + this.sectionStart;
   }
@@ -45,7 +48,7 @@ export class SpanDecoder {
     this.edits = [];
   }
 
-  /** The room for the next bytes of the file. It grows with an incomplete command, because that is parsed again each time. */
+  /** The buffer space for the next bytes of the file. It grows with an incomplete command, because that is parsed again each time. */
   room(): Buffer {
     const { input, sectionStart, end } = this;
     const roomBytes = Math.max(BLOCK_BYTES, end - this.at);
@@ -61,7 +64,7 @@ export class SpanDecoder {
     return this.input.subarray(this.end, this.end + roomBytes);
   }
 
-  /** Takes the next bytes of the file, which fit into the {@link room} and may lie there. */
+  /** Consumes the next bytes of the file, which fit into the {@link freeSpace} and may already lie there. */
   feed(bytes: Buffer): void {
     if (bytes.buffer !== this.input.buffer) bytes.copy(this.input, this.end);
     this.end += bytes.length;
@@ -95,7 +98,7 @@ export class SpanDecoder {
     return isMarkWith(mark, formatChecksum(checksum));
   }
 
-  /** Returns the damage, or null. */
+  /** Verifies and decodes the section that ends at a mark. Returns a description of the corruption, or null. */
   private endSection(mark: string, markStart: number, endOffset: number): string | null {
     const { input, sectionStart } = this;
     const checksum = extendChecksum(this.checksum, input, sectionStart, markStart);

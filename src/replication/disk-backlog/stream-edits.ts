@@ -1,15 +1,15 @@
 /**
- * The edits that turn a section of the log into the bytes of the stream. Mostly both are equal, and there are none.
+ * The edits that turn a section of the AOF into the bytes of the replication stream. Mostly both are equal, and there are none.
  *
- * | `=n`, `-n`         | copy or skip n bytes of the log  |
- * | `p`, `a`, `m`, `e` | PING, REPLCONF GETACK, MULTI, EXEC |
- * | `+base64`          | these bytes                      |
- * | `~n`               | a message of n bytes             |
+ * - `=n`, `-n`: copy or skip n bytes of the AOF
+ * - `p`, `a`, `m`, `e`: PING, REPLCONF GETACK, MULTI, EXEC
+ * - `+base64`: these bytes
+ * - `~n`: a pub/sub message of n bytes
  *
- * `*n` after an edit repeats it. Bytes are copied only after a comparison, so a wrong guess costs room and nothing else.
+ * `*n` after an edit repeats it. Bytes are copied only after a comparison, so a wrong guess only costs space.
  *
- * Messages to subscribers are no data, and would multiply the writes to the disk. A replica gets one command of the same length
- * for each, so every offset at which it can stop is also the end of a command at all other servers.
+ * Pub/sub messages are not data, and would multiply the writes to the disk. A replica gets a filler command of the same length for each, so
+ * every offset at which it can stop is also the end of a command at all other servers.
  */
 import { EDITS_PREFIX } from '../../engine/persistence/aof/backlog-index.js';
 import type { ByteRun } from '../../engine/persistence/aof/log-backlog.js';
@@ -20,7 +20,7 @@ import type { BacklogCursor } from '../backlog.js';
 import { MESSAGE_BACKLOG_RECORD, MESSAGE_RECORD_PREFIX } from '../stream-records.js';
 import { GETACK, PING } from '../outgoing-stream.js';
 
-/** For a section during which the stream has not advanced. */
+/** The annotation for a section during which the stream has not advanced. */
 export const NO_EDITS = `${EDITS_PREFIX}\r\n`;
 const LETTERS = ['p', 'a', 'm', 'e'];
 const LETTER_COMMANDS = [PING, GETACK, encodeCommands([['MULTI']]), encodeCommands([['EXEC']])];
@@ -39,7 +39,7 @@ export class EditWriter {
   private edit = '';
   private count = 0;
 
-  /** Returns the annotations that make the next `streamBytes` of the cursor from a section. The cursor passes these bytes. */
+  /** Returns the annotations that turn a section into the cursor's next `streamBytes`. The cursor advances over these bytes. */
   write(section: readonly ByteRun[], stream: BacklogCursor, streamBytes: number): string {
     const { logged, streamed } = this;
     const streamEnd = stream.next + streamBytes;
@@ -59,7 +59,7 @@ export class EditWriter {
       mayEqualRest = !(isCommand && loggedBytes <= left && stream.skipEqual(log, at, logged.end));
       if (!mayEqualRest) at += this.add('=', loggedBytes);
       else if (!isCommand && at < end) at += this.add('-', loggedBytes);
-      // A master of Redis may send empty lines.
+      // A Redis master may send empty lines.
       else if (!stream.locate(streamed, left)) this.addLiteral(stream, left);
       else if (!isCommand || isNeverLogged(streamed)) this.addCommand(stream);
       else if (isFraming(logged)) at += this.add('-', loggedBytes);
@@ -97,7 +97,7 @@ export class EditWriter {
     }
   }
 
-  /** Returns the count. */
+  /** Adds an edit, merging it with the last one if it is the same. Returns `count`. */
   private add(edit: string, count: number): number {
     if (edit !== this.edit) this.endEdit();
     this.edit = edit;
@@ -148,7 +148,7 @@ function insertedBy(edit: string, roomBytes: number): Buffer | null {
   if (edit[0] !== '~') return LETTER_COMMANDS[LETTERS.indexOf(edit)] ?? null;
   const textBytes = fillerTextBytes(Number(edit.slice(1)));
   if (textBytes === null || textBytes > roomBytes) return null;
-  // This record makes a replica drop its kept messages, which have a gap now. Stock replicas ignore it.
+  // This record makes a replica drop its retained messages, which have a gap now. Stock replicas ignore it.
   const text = MESSAGE_BACKLOG_RECORD.padEnd(textBytes, '.');
   return Buffer.from(`${FILLER_HEAD}${textBytes}\r\n${text}\r\n`, 'latin1');
 }
@@ -182,7 +182,7 @@ function isNeverLogged(request: Request): boolean {
   return isControl || request.isWord(0, 'ping') || isMessage(request);
 }
 
-/** The log and the stream each have these where they need them. */
+/** Whether the command is SELECT, MULTI or EXEC, which the AOF and the stream each insert where they need them. */
 function isFraming(request: Request): boolean {
   return request.isWord(0, 'select') || request.isWord(0, 'multi') || request.isWord(0, 'exec');
 }

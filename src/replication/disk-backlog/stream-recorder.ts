@@ -1,8 +1,9 @@
 /**
- * Makes the log a copy of the stream, on a master and on a replica alike. At each mark it compares the new bytes of both, and adds
- * their differences to the log (stream-edits.ts). It also keeps the index (engine/persistence/aof/backlog-index.ts).
+ * Records enough in the AOF to rebuild the replication stream from it, on a master and on a replica alike. At each position mark it
+ * compares the new bytes of both, and adds their differences to the AOF (stream-edits.ts). It also keeps the index
+ * (engine/persistence/aof/backlog-index.ts).
  *
- * The spans have the stream of this server's history without a gap. Wherever that cannot go on, the index begins anew.
+ * The spans cover the stream of this server's history without a gap. Wherever that cannot go on, the index restarts.
  */
 import {
   indexLines,
@@ -18,15 +19,18 @@ import type { History } from '../history.js';
 import { toOffset } from '../identity.js';
 import { EditWriter, NO_EDITS } from './stream-edits.js';
 
-/** A reader holds a section until its mark has confirmed it. A larger one would take too much of its memory and time. */
+/**
+ * The maximum size of the AOF between two marks. A reader buffers such a section until its mark has confirmed it, and a larger one would
+ * cost too much memory and time.
+ */
 export const LARGEST_SECTION_BYTES = 32 * 1024 * 1024;
 
 export class StreamRecorder implements LogBacklog {
-  /** In the order of their offsets. */
+  /** The recorded spans, in the order of their offsets. */
   spans: Span[] = [];
-  /** The files have the stream up to here. */
+  /** The AOF files have the stream up to this offset. */
   writtenOffset = 0;
-  /** Each is called once, after the next write. */
+  /** Each listener is called once, after the next write to the AOF. */
   readonly writeListeners: (() => void)[] = [];
   private readonly edits = new EditWriter();
   private isOpen = false;
@@ -36,7 +40,7 @@ export class StreamRecorder implements LogBacklog {
   private offset = 0;
   private cursor: BacklogCursor | null = null;
   private sequence = 0;
-  /** The length of the increment at which the last span can go on; -1 if it cannot. */
+  /** The length that the incremental file must have for the last span to continue; -1 if it cannot. */
   private spanEndBytes = -1;
   private isIndexDue = false;
 
@@ -58,7 +62,7 @@ export class StreamRecorder implements LogBacklog {
     this.beginAnew();
   }
 
-  /** The place in {@link spans} of the span that has the byte after an offset; -1 without one. */
+  /** The index in {@link spans} of the span that has the byte after an offset; -1 without one. */
   placeOf(offset: number): number {
     return this.spans.findLastIndex((span) => span.offset <= offset);
   }
@@ -71,7 +75,7 @@ export class StreamRecorder implements LogBacklog {
   onOpened(index: BacklogIndex | null): void {
     this.isOpen = true;
     if (index === null || !this.isEnabled) return this.beginAnew();
-    // The history takes this position next, and then gets its backlog.
+    // The history adopts this position next, and then gets its backlog.
     this.replid = index.position.replid;
     this.offset = this.writtenOffset = index.position.offset;
     this.spans = [...index.spans];

@@ -1,13 +1,12 @@
 /**
- * Late acknowledgement: the master of a durable group sends a reply only when enough members have the stream up to the
- * offset at which the reply was made. That includes reads, because they may have seen an unacknowledged write.
+ * Delayed replies: the master of a durable group sends a reply only when enough members have the stream up to the offset at which the reply
+ * was made. That includes reads, because they may have seen an unacknowledged write.
  *
- * A master that was cut off does not know that it was replaced, so reads also need a lease (lease.ts). When the lease has
- * ended, the master asks for new acknowledgements, and the replies wait for them. Under traffic it renews the lease in
- * advance.
+ * A partitioned master does not know that it was replaced, so reads also need a lease (lease.ts). When the lease has expired, the master
+ * requests new acknowledgements, and the replies wait for them. Under traffic it renews the lease in advance.
  *
- * With `appendfsync always` on the master and on a member, that member counts by the offset of its log on disk, and a read waits
- * only for the writes of its keys (unconfirmed-keys.ts).
+ * With `appendfsync always` on the master and on a member, that member's acknowledgement counts only up to its fsynced AOF offset, and a
+ * read waits only for the writes of its keys (unconfirmed-keys.ts).
  */
 import { SHORT_ABSENCE_MS } from '../../failover/durable/times.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -39,15 +38,15 @@ export interface AcknowledgingGroup extends GatedGroup, MeasuredGroup {
   readonly isLeading: boolean;
   /** This master campaigns. It executes commands, and their replies wait for the outcome. */
   readonly isCampaigningMaster: boolean;
-  /** Nothing beyond this offset is acknowledged: the group's files or the log are not far enough. */
+  /** Nothing beyond this offset is acknowledged, because the group file or the AOF has not got that far. */
   readonly limitOffset: number;
-  /** The master is about to go on without a missing replica, so clients wait for that. */
+  /** The witness is about to let the master go on without a missing replica, so clients wait for that. */
   readonly awaitsWitness: boolean;
   /** This master cannot acknowledge anything until its disk works. */
   readonly isBlockedByDisk: boolean;
   /** Durable mode was switched on at run time, and enough replicas were connected to form the group. */
   readonly expectsReplicas: boolean;
-  /** The time up to which slow commands explain that a reply is not confirmed, on the monotonic clock. */
+  /** The monotonic time up to which slow commands explain why a reply is still unconfirmed. */
   excusedUntilMs?(waitingSinceMs: number): number;
 }
 
@@ -71,7 +70,7 @@ const UNCONFIRMED =
   'UNCONFIRMED The outcome is unknown: too few replicas have confirmed it in time. It may or may not have taken effect.';
 
 export class AcknowledgedStream implements ReplicaConfirmation {
-  /** Replication sets it. A change of its state takes effect at the end of the turn, or with {@link update}. */
+  /** The durable group, set by `Replication`. A change of its state takes effect at the end of the turn, or with {@link update}. */
   group: AcknowledgingGroup = NO_GROUP;
 
   nowMs = 0;
@@ -84,7 +83,10 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private readonly tooFewMembers = tooFewMembersGate(this.members, () => this.group);
   private readonly notLeading = notLeadingGate(() => this.group);
   private readonly blockedByDisk = notLeadingGate(() => this.group, BLOCKED_BY_DISK);
-  /** Without fsyncs reads wait so briefly that tracking keys would cost more than it saves. */
+  /**
+   * The keys with unconfirmed writes. Null without `appendfsync always`, where reads wait so briefly that tracking keys would cost more
+   * than it saves.
+   */
   private unconfirmedKeys: UnconfirmedKeys | null = null;
   private gate: Gate | null = null;
   private hasDisconnectedClients = false;
@@ -95,7 +97,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   private progressedAtMs = -Infinity;
   /** As {@link reachedOffset}, but regardless of this master's own files. */
   private quorumOffset = 0;
-  /** The most that a replica had received of an incomplete write when the timeout was last checked. */
+  /** The greatest offset that a replica had received of an incomplete write when the timeout was last checked. */
   private receivedOffset = 0;
   private isRequested = false;
   private requestedMs = -Infinity;
@@ -127,7 +129,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     return this.countsDisks ? Math.max(LATE_REPLY_MS, 2 * this.lease.usualRoundTripMs) : LATE_REPLY_MS;
   }
 
-  /** Whether the promises of the replicas hold at this moment. */
+  /** Whether the read lease that the replicas have granted is valid now. */
   get hasLease(): boolean {
     const { clock } = this.server.platform;
     return this.lease.ageMs(clock.monotonicMs(), clock.nowMs()) < this.lease.usableMs;
@@ -146,12 +148,15 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   noteAppended(): void {
     if (!this.isActive) return;
     const { server } = this;
-    // Both are the times at which the present event began, so the bytes are not older.
+    // Both times are those at which the current event began, so the appended bytes are not older.
     this.appendedMonotonicMs = server.steadyClock.toMonotonic(server.steadyNowMs);
     this.appendedWallMs = server.nowMs;
   }
 
-  /** A reply that depends on the dataset waits, or is sent under the lease. */
+  /**
+   * Called when a reply that depends on the dataset waits, or is sent under the lease. Starts the timeout, and renews the lease if it is
+   * due.
+   */
   noteNeed(): void {
     this.timer ??= this.server.platform.timers.after(this.timeoutMs, () => this.dropLate());
     if (this.leaseAgeMs >= this.lease.renewalMs) this.requestConfirmation();
@@ -160,13 +165,13 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   /**
    * Appends a request for acknowledgements if replies need one. Called before the stream is written to the replicas.
    *
-   * During a hand-over the stream must not grow, because the new master has to reach its end. Reads are answered until the
-   * lease ends. Later reads wait until the hand-over is given up, or get an error when this server has become a replica.
+   * During a switchover the stream must not grow, because the new master has to reach its end. Reads are served until the lease expires.
+   * Later reads wait until the switchover is aborted, or get an error when this server has become a replica.
    */
   appendRequest(hasNewBytes: boolean): void {
     if (!this.isRequested || this.server.pause.purposes.includes('failover')) return;
     this.isRequested = false;
-    // The members acknowledge every write, too.
+    // New bytes need no request, because the members acknowledge every write anyway.
     if (hasNewBytes || !this.isActive) return;
     const { clock } = this.server.platform;
     const [monotonicMs, wallMs] = [clock.monotonicMs(), clock.nowMs()];
@@ -204,7 +209,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
         this.reachedOffset = reachedOffset;
         this.progressedAtMs = this.nowMs;
       }
-      // By the end of the master's own fsync all replicas may have answered, and none would be spare.
+      // Choose the spare replicas now: by the end of the master's own fsync all replicas may have acknowledged, and none would be spare.
       if (quorumOffset > this.quorumOffset) {
         this.quorumOffset = quorumOffset;
         this.replicas.chooseSpares(quorumOffset, this.countsDisks);
@@ -290,7 +295,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.server.scheduleTurnEnd();
   }
 
-  /** `min-replicas-acknowledge-timeout` */
+  /** Drops the replies that have waited longer than `min-replicas-acknowledge-timeout`. */
   private dropLate(): void {
     this.timer = null;
     const { platform, heldReplies } = this.server;
@@ -313,7 +318,10 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     }
   }
 
-  /** With a busy timeout, the oldest reply does not age while the replicas are busy or work through a backlog. */
+  /**
+   * The time from which the acknowledgement timeout runs. With a busy timeout, the oldest reply does not age while the replicas are busy or
+   * work through a backlog.
+   */
   private get waitingSinceMs(): number {
     const { heldReplies, stalls } = this.server;
     if (!stalls.excusesSlowCommands) return heldReplies.oldestMs;
@@ -357,7 +365,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.gate = gate;
   }
 
-  /** Another history may begin, so nothing is known about its offsets. */
+  /** Resets all state, because another history may begin, about whose offsets nothing is known. */
   private deactivate(): void {
     this.isActive = false;
     this.isRequested = false;

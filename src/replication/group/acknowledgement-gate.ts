@@ -1,9 +1,9 @@
 /**
- * Refuses the commands that a master of a durable group could not answer. The gates are registered only while they may
- * refuse something (see gates.ts).
+ * The gates that reject commands whose replies a master of a durable group could not get confirmed. They are registered only while they may
+ * reject something (see gates.ts).
  *
- * Client libraries ask the sentinels for the master only when they connect. So a master that may have been replaced
- * closes the connection after its refusal.
+ * Client libraries query the sentinels for the master only when they connect. So a master that may have been replaced closes the connection
+ * after its error.
  */
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
@@ -30,8 +30,8 @@ export interface GatedGroup {
 }
 
 /**
- * Too few members are connected, or too few respond. Only sentinels get an error for PING. A health check that restarts
- * the server would destroy a copy of the data just when the group is short of copies.
+ * The gate for a master with too few connected or responsive members. Only sentinels get an error for PING, because a health check that
+ * restarts the server would destroy a copy of the data just when the group is short of copies.
  */
 export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGroup): Gate {
   return {
@@ -48,7 +48,10 @@ export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGrou
   };
 }
 
-/** Only administrative commands are executed. PING is refused, so that sentinels and clients see a failed master. */
+/**
+ * The gate for a master that does not lead: only administrative commands are executed. PING is rejected, so that sentinels and clients see
+ * a failed master.
+ */
 export function notLeadingGate(group: () => GatedGroup, text = NOTLEADING): Gate {
   return {
     rank: GateRank.NotLeading,

@@ -14,7 +14,7 @@ import type { AcknowledgedStream } from './acknowledged-stream.js';
 import { MemberOffsets } from './member-offsets.js';
 import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './times.js';
 
-/** A voter outside the quorum may be so many of the largest writes behind it, because one write can exceed any limit. */
+/** A voter outside the write quorum may lag behind it by this many of the largest writes, because one write can exceed any limit. */
 const EXEMPT_WRITES = 2;
 
 /** When the stream ended at this offset, slow writes had taken this time in total. */
@@ -24,13 +24,13 @@ interface Sample {
 }
 
 export class Backpressure {
-  /** Those that the quorum has not applied yet. */
+  /** The samples of the slow writes that the quorum has not applied yet. */
   private readonly samples = new Deque<Sample>();
-  /** Unlike a confirmation, this waits for no disk. */
+  /** The offsets that the replicas have applied. Unlike confirmed offsets, they wait for no disk. */
   private readonly applied = new MemberOffsets(({ ackOffset }) => ackOffset);
   private sampledMs = 0;
   private knownOffset = 0;
-  /** The most that one turn has appended since the replicas last had no pending output. */
+  /** The most bytes that one turn has appended since the replicas last had no pending output. */
   private largestAppendBytes = 0;
 
   constructor(
@@ -60,13 +60,13 @@ export class Backpressure {
       samples.pushBack({ offset, slowWriteMs });
     }
     const confirmedOffset = isMaster ? this.acknowledged.reachedOffset : Infinity;
-    // The confirmed offset is at hand, and is never ahead of the applied one.
+    // Test the confirmed offset first, because it is cheap to read and never ahead of the applied one.
     server.runQueue.setThrottled(
       this.exceedsWindow(confirmedOffset) && this.exceedsWindow(this.appliedOffset),
     );
   }
 
-  /** Also drops the samples up to this offset. */
+  /** Whether a quorum at `offset` lags too far behind, in slow-write time or in bytes. Also drops the samples up to this offset. */
   private exceedsWindow(offset: number): boolean {
     const { samples } = this;
     while (samples.length > 0 && samples.at(0).offset <= offset) samples.popFront();

@@ -1,12 +1,12 @@
 /**
- * The silence of other servers that a slow command explains: theirs, which the members report, or this server's own, during which it
- * has read nothing. That only delays suspicion. It extends no lease and acknowledges nothing, so safety does not depend on it.
+ * Tracks how much of a peer's silence a slow command explains: one of the peer, which the members report, or a local one, during which this
+ * server has read nothing. That only delays suspicion. It extends no lease and acknowledges nothing, so safety does not depend on it.
  */
 import type { Server } from '../../engine/server/server.js';
 import { BUSY_REPORT_MEMORY_MS } from './times.js';
 
 export class BusyPeers {
-  /** By member name or node id. All times here are on the steady clock. */
+  /** When each peer was last reported busy, by member name or node id. All times here are on the steady clock. */
   private readonly reportedAtMs = new Map<string, number>();
 
   constructor(
@@ -24,8 +24,8 @@ export class BusyPeers {
   }
 
   /**
-   * The time up to which a peer's silence is explained; -Infinity if none of it is.
-   * Only the latest own command counts, so that a series of them cannot hide a dead peer.
+   * The time up to which slow commands explain a peer's silence; -Infinity if they explain none of it. Only the latest local command
+   * counts, so that a series of them cannot hide a dead peer.
    */
   excusedUntilMs(peer: string | undefined, silentSinceMs: number): number {
     const { stalls, steadyClock } = this.server;

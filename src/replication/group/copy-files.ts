@@ -1,4 +1,4 @@
-/** What the files of this server would give it after a restart (failover/durable/log-claim.ts). */
+/** Reports what this server's AOF would preserve across a restart (failover/durable/log-claim.ts). */
 import type { LogFacts } from '../../failover/durable/steps.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { FileIdentity } from '../../base/platform/platform.js';

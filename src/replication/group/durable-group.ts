@@ -1,6 +1,20 @@
 /**
- * This server's durable group (`min-replicas-to-acknowledge`), as the rest of the server sees it. The getters read the
- * state machine, and the methods send it events.
+ * This server's durable group (`min-replicas-to-acknowledge`), as the rest of the server sees it.
+ *
+ * The rules of a durable group are a pure state machine (failover/durable/group-machine.ts) that knows no sockets, files or timers. The
+ * rest of the server has to tell it what happens, and needs its decisions on every turn: may this master reply, how far may this replica
+ * acknowledge, what does INFO show. This class is the interface between the two. It makes no decision about votes or membership.
+ *
+ * The invariant that it helps to keep is that no reply reveals a write before a quorum has it and could keep it across a failover. So a
+ * server acknowledges nothing beyond `limitOffset`, which waits for its promise to be on disk and for the AOF to satisfy its durability
+ * claim. On a master it also waits for the first record of the term to be committed. A demoted master settles its held replies before the
+ * state machine learns of the demotion, and a restarted server assumes that its former process granted the longest read lease.
+ *
+ * The methods (`onPromoted`, `onRecord`, `requestVote` and so on) turn what happens into events. GroupDriver passes each event to the state
+ * machine together with a fresh snapshot of the server's facts (server-facts.ts), writes the resulting state to the group file, and
+ * performs the actions. `reevaluate` sends an empty event when time has passed or the facts may have changed; the hooks that run on every
+ * turn skip it in a settled group. The getters read the machine's state, for acknowledged-stream.ts, which holds the replies, for INFO and
+ * for the cluster. Without durable mode every master leads, and nothing is limited.
  */
 import { LONGEST_LEASE_MS } from '../../base/config/directives/replication.js';
 import { hasAddress } from '../../failover/durable/addresses.js';
@@ -54,19 +68,19 @@ const SETTINGS = [
   'no-appendfsync-on-rewrite',
 ] as const;
 
-/** Cluster nodes ignore `replica-priority`, and all have its default. */
+/** The priority of every cluster node. Nodes ignore `replica-priority`, and all have its default. */
 const NODE_PRIORITY = 100;
 const NO_REQUIREMENTS: readonly Requirement[] = [];
 
 export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
-  /** A cluster node sets this to its failure detector. */
+  /** Whether this server has lost its master. A cluster node sets this to its failure detector. */
   hasLostMaster: () => boolean = () => false;
-  /** A cluster node sets these to its view. */
+  /** A cluster node sets these four callbacks to its view of the cluster. */
   shardAddresses: () => readonly MemberAddress[] = () => [];
   isOnlyClusterNode: () => boolean = () => false;
   lacksMasters: () => boolean = () => false;
   electsInShard: () => boolean = () => false;
-  /** Before its start the server has not read its file, and must not describe itself. */
+  /** False until the server has read its group file. It must not report its status before that. */
   hasStarted = false;
   expectsReplicas = false;
   /** Called after each event of the state machine, before its actions. */
@@ -142,7 +156,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.leader?.requirements ?? NO_REQUIREMENTS;
   }
 
-  /** A master also waits for the first record of its term, and for a raised setting to be in a record. */
+  /**
+   * The offset up to which this server may acknowledge. It is 0 on a master until the first record of its term is committed, and until a
+   * raised `min-replicas-to-acknowledge` is in a record.
+   */
   get limitOffset(): number {
     if (!this.isEnabled) return Infinity;
     const { member, leader } = this.machine;
@@ -170,12 +187,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     );
   }
 
-  /** This master leads other members, so its log must know its place in their history. */
+  /** This master leads other members, so its AOF must record its position in their history. */
   get needsPosition(): boolean {
     return (this.machine.leader?.record.members.length ?? 0) > 1;
   }
 
-  /** The log or the file of the group hangs, or the file cannot be written. */
+  /** A write of the AOF or of the group file hangs, or the group file cannot be written. */
   get hasDiskProblem(): boolean {
     return this.context.server.logStall.isStalled || this.machine.member.saves.isFailing;
   }
@@ -188,7 +205,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.server.logStall.isOverdue;
   }
 
-  /** A master that leads needs its file only for changes, so it goes on without it while it has enough members. */
+  /**
+   * Whether a disk problem keeps this server from acknowledging writes. A leading master needs its group file only for changes, so it goes
+   * on without the file while it has enough members.
+   */
   get isBlockedByDisk(): boolean {
     if (this.context.server.logStall.isStalled) return true;
     const { member, leader } = this.machine;
@@ -226,7 +246,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.refusalText;
   }
 
-  /** Null while this server acknowledges writes, or has the stream or a snapshot of a master. */
+  /** What this server is waiting for; null while it acknowledges writes, or receives the stream or a snapshot of a master. */
   get wait(): Wait | null {
     const { leader, lacking } = this.machine;
     const { record, facts } = this;
@@ -241,13 +261,13 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     });
   }
 
-  /** The silent members that may have the only copy of a write, if that was the reason. */
+  /** The unresponsive members that may be the only ones with an acknowledged write, if that is why the last election failed. */
   get awaitedCopies(): readonly MemberAddress[] {
     const { refusal } = this.machine;
     return refusal?.kind === 'missing-copies' ? refusal.missing : [];
   }
 
-  /** The members with data whose answers the last election lacked. */
+  /** The members with data whose responses the last election lacked. */
   get silentMembers(): readonly MemberAddress[] {
     const { refusal, member } = this.machine;
     const { record } = member;
@@ -255,7 +275,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return refusal.missing.filter((address) => !hasAddress(witnessesIn(record), address));
   }
 
-  /** The place of a group's data that this server has loaded without its file; null at other times. */
+  /** The history position of a group's data that this server has loaded without its group file; null at other times. */
   get orphanedHistory(): HistoryPosition | null {
     return this.machine.member.orphan?.history ?? null;
   }
@@ -264,12 +284,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.member.record;
   }
 
-  /** Null unless this server leads. */
+  /** The last committed membership record; null unless this server leads. */
   get committedRecord(): GroupRecord | null {
     return this.machine.leader?.committed ?? null;
   }
 
-  /** A change of members is not complete. It begins when the master saves its next record. */
+  /** Whether a membership change is in progress. It begins when the master persists its next record. */
   get isChangingMembers(): boolean {
     const { record, proposal } = this.machine.member;
     return [record, proposal].some((each) => each !== null && each.former !== null);
@@ -280,7 +300,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return state.record !== null && isVoter(state, state.record);
   }
 
-  /** A change of members that names this server is not complete, so its vote replaces no former member's yet. */
+  /** Whether the membership change that adds this server is still in progress, so that its vote replaces no former member's yet. */
   get isJoining(): boolean {
     const { record, id } = this.machine.member;
     return (
@@ -300,7 +320,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   get counts(): boolean {
     const { leader, follower, member } = this.machine;
     if (leader !== null) return leader.isEstablished;
-    // A hand-over has introduced the successor before it led.
+    // In a switchover the successor introduced itself before it led, so its position does not apply.
     const isBehind =
       follower.master?.isMaster === true && compareHistories(this.history, follower.master.history) < 0;
     return member.isMember && !isBehind && member.record?.away.includes(member.id) === false;
@@ -311,12 +331,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return !this.machine.member.isWhole;
   }
 
-  /** This process has given up its dataset, and the replacement is not complete. */
+  /** This process has discarded its dataset, and the replacement is not complete. */
   get isDiscarded(): boolean {
     return this.machine.member.isDiscarded;
   }
 
-  /** This server ignores masters of earlier terms. */
+  /** The latest term that this server has voted for. It ignores masters of earlier terms. */
   get promised(): Term {
     return this.machine.member.promised;
   }
@@ -336,12 +356,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.member.hasDivergedAt(offset);
   }
 
-  /** This server leads, and has replicas that count. */
+  /** This server leads, is not isolated, and has connected members to switch over to. */
   get canHandOver(): boolean {
     return this.machine.leader !== null && this.connectedMembers > 0 && !this.isIsolated;
   }
 
-  /** The replicas that the record names, without those whose connections are silent. */
+  /** The number of connected replicas that the record names, without those whose connections are silent. */
   get connectedMembers(): number {
     const { server, sessions } = this.context;
     const heardSinceMs = server.steadyClock.nowMs() - SILENCE_MS;
@@ -358,7 +378,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return new Set(connected.map(({ memberId }) => memberId)).size;
   }
 
-  /** Replicas that are not in durable mode, for example stock Redis. They do not count. */
+  /** The number of replicas that are not in durable mode, for example stock Redis. Their acknowledgements do not count. */
   get replicasWithoutMode(): number {
     return this.context.sessions().filter(({ options }) => options.introduction === null).length;
   }
@@ -367,7 +387,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.driver.oldReleases;
   }
 
-  /** The replicas that ask for this master while it does not lead. Sentinels can promote only the servers that they know. */
+  /**
+   * The replicas that try to connect to this master while it does not lead. INFO lists them, because sentinels can promote only the servers
+   * that they know.
+   */
   get waitingReplicas(): readonly string[] {
     return this.waiting.addresses(this.nowMs);
   }
@@ -396,13 +419,13 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /**
-   * Begins after the dataset was loaded at the start of the process.
-   * @param dataset null if nothing is known of its place in the replication stream
+   * Starts the state machine after the dataset was loaded at process start.
+   * @param dataset null if nothing is known of its position in the replication stream
    */
   start(dataset: LoadedDataset | null): void {
     this.hasStarted = true;
     const found = this.readFile();
-    // The former process may have given the longest lease.
+    // The former process may have granted a read lease of the maximum length.
     if (found.saved !== null) this.boundUntilMs = this.createdAtMs + LONGEST_LEASE_MS;
     this.driver.send({ kind: 'started', dataset, ...found });
     const { record } = this;
@@ -428,8 +451,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /**
-   * Asks the members whether this server may become master without the loss of an acknowledged write.
-   * @param done gets the reason against it, or null. After null, a promotion makes this server the leading master.
+   * Runs an election, which shows whether this server may become master without losing an acknowledged write.
+   * @param done gets the reason for a refusal, or null. After null, a promotion makes this server the leading master.
    */
   campaign(cause: CampaignCause, done: (refusal: string | null) => void): void {
     this.driver.campaign(cause, done);
@@ -464,7 +487,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** This server is about to follow a master. */
   onDemoted(): void {
-    // This call sends the confirmed replies, which only a leading master may do. So it comes first.
+    // This call comes first because it sends the confirmed replies, which only a leading master may do.
     this.context.onReplaced();
     this.expectsReplicas = false;
     this.driver.send({ kind: 'demoted' });
@@ -530,7 +553,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** Called at the end of each turn of a replica. */
   onApplied(offset: number): void {
-    // A step can cause another turn, so a copy that stays recovering must not take one in each.
+    // A state machine step can cause another turn, so a replica that stays recovering must not take a step in each turn.
     if (offset < this.machine.follower.wholeAtOffset || offset === this.lookedAtOffset) return;
     this.lookWithinTurn();
     this.lookedAtOffset = offset;
@@ -556,17 +579,17 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   everySecond(): void {
     this.look();
-    // A stale name may have led to another replica. Only a member is sent on from there, and no server becomes one there.
+    // A stale host name may have led to another replica. Only a member is redirected from there, and no server becomes a member there.
     if (this.isEnabled && this.machine.follower.master?.isMaster === false && !this.isVoter)
       this.context.link()?.checkName();
   }
 
   private look(): void {
-    // A write of the file may still hang after the mode was switched off, and only a step notices that.
+    // A write of the group file may still hang after durable mode was switched off, and only a step notices that.
     if (this.hasStarted && (this.isEnabled || this.shutdown.isWaiting)) this.driver.send({ kind: 'look' });
   }
 
-  /** The replies are looked at next in this turn, so no further turn is needed. */
+  /** As {@link reevaluate}, but schedules no further turn, because the held replies are checked next in this one. */
   private lookWithinTurn(): void {
     this.isReportingProgress = true;
     this.look();
@@ -588,7 +611,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.context.onChange();
   }
 
-  /** A server that forgot its promises could break them, so in durable mode it does not start with a damaged file. */
+  /**
+   * Reads the group file. In durable mode the server does not start with a corrupt one, because a server that forgot its promises could
+   * break them.
+   */
   private readFile(): FoundFile {
     const { log, platform } = this.context.server;
     try {

@@ -1,6 +1,7 @@
 /**
- * After a failed fsync the kernel may drop writes from its cache at any time. So before a start repairs such a log, the server gives up a
- * claim that relies on that cache (failover/durable/log-claim.ts). The former process may not have been able to save that.
+ * After a failed fsync the kernel may drop writes from its page cache at any time. So before it repairs such an AOF at startup, the server
+ * gives up a durability claim that relies on that cache (failover/durable/log-claim.ts). The former process may not have been able to
+ * persist that.
  */
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';

@@ -1,7 +1,7 @@
 /**
- * Clients that connected while this server was the master of a durable group. They must connect again to find the new
- * master. Otherwise they would read old data here. So must those of a proxy that has not heard of the change yet, although they
- * connect later. In a cluster they are redirected instead.
+ * Clients that connected while this server was the master of a durable group. They must reconnect to find the new master, or they would
+ * read stale data here. So must the clients of a proxy that has not learned of the change yet, although they connect later. In a cluster
+ * they are redirected instead.
  */
 import { maxOf } from '../../base/platform/arrays.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -28,12 +28,12 @@ export function disconnectDataClients({ mode, clients }: Server): void {
 }
 
 export class FormerClients {
-  /** The clients up to this id connected to the master. */
+  /** The clients up to this id connected while this server was the master. */
   private lastId = 0;
   /** The client that has made this server a replica. It stays connected. */
   private causeId = 0;
 
-  /** A client that has only asked for the role is disconnected at its first data command. */
+  /** A client that has only queried the role is disconnected at its first data command. */
   private readonly gate: Gate = {
     rank: GateRank.NotLeading,
     refusal: (client, command, request) => {
@@ -46,7 +46,10 @@ export class FormerClients {
 
   constructor(private readonly server: Server) {}
 
-  /** A restart makes a replica of a master too, and proxies may miss it. */
+  /**
+   * This server starts to follow a master. The gate is needed without a demotion too, because a restart can make a master a replica, and
+   * proxies may miss that.
+   */
   onFollowing(): void {
     this.server.clients.isSpared = null;
     if (this.isDurable) this.server.gates.add(this.gate);
@@ -61,8 +64,8 @@ export class FormerClients {
   }
 
   /**
-   * A sentinel disconnects the clients of a promoted replica, so that its readers look for another one. In a durable group that
-   * order comes after the promotion. It must not hit the replicas and proxies that the first write is waiting for.
+   * A sentinel disconnects the clients of a promoted replica, so that its readers look for another one. In a durable group that command
+   * comes after the promotion, and must not hit the replicas and proxies that the first write is waiting for.
    */
   onPromoted(): void {
     const { gates, clients } = this.server;
@@ -73,7 +76,7 @@ export class FormerClients {
   }
 
   /**
-   * Tells the clients whose command has waited for the end of a hand-over that it was not executed.
+   * Replies READONLY to the clients whose command has waited for the end of a switchover, and disconnects them.
    * @param whom proxies find the new master without a sentinel, so they need not wait for one
    */
   refuseWaiting(whom: 'all' | 'proxies' = 'all'): void {

@@ -20,7 +20,7 @@ import { GroupFile } from './group-file.js';
 import { MemberLinks } from './member-links.js';
 import { OldReleases } from './old-releases.js';
 
-/** The parts of replication that the actions use. */
+/** The components of replication that the state machine's actions use. */
 export interface GroupEffects {
   readonly server: Server;
   readonly aof: Aof;
@@ -85,7 +85,7 @@ export class GroupDriver {
     this.send({ kind: 'vote-requested', request: this.lastRequest, term });
   }
 
-  /** A record is in the stream. The log must show its term and its place before anything after it is acknowledged. */
+  /** A membership record is in the stream. The AOF must show its term and position before anything after it is acknowledged. */
   noteRecord(record: GroupRecord): void {
     this.effects.history.term = storedTerm(record);
     this.effects.aof.requestMark();
@@ -161,7 +161,7 @@ export class GroupDriver {
     return this.effects.sessions().find(({ client }) => client.id === link);
   }
 
-  /** The link to the master cannot be closed while it calls this driver. */
+  /** Defers an action to the end of the turn, because the link to the master cannot be closed while it is calling this driver. */
   private afterTurn(run: () => void): void {
     const { server } = this.effects;
     const { roleChanges } = this;
@@ -176,7 +176,7 @@ export class GroupDriver {
     this.send(event);
   }
 
-  /** A timer that is too early stays, because a needless `look` costs less than a new timer at each event. */
+  /** A timer that is too early is kept, because a needless `look` event costs less than a new timer at each event. */
   private setTimer(nowMs: number): void {
     const { wakeAtMs } = this.machine;
     if (wakeAtMs >= this.timerAtMs) return;

@@ -1,6 +1,6 @@
 /**
- * Reads and writes `durable-group-file`. Each write makes a new file, whose text names that file's identity. So older content is
- * recognised as a copy, however it was put back.
+ * Reads and writes `durable-group-file`. Each write creates a new file, whose text contains that file's identity in the file system. So
+ * older content is recognised as a copy, however it was put back.
  */
 import { modeForReplacing } from '../../base/platform/file-modes.js';
 import { dirname } from 'node:path';
@@ -50,7 +50,10 @@ export class GroupFile {
     });
   }
 
-  /** Changes the text of the file, if it exists. That makes no copy of an original, nor the reverse. @throws the system's error */
+  /**
+   * Changes the text of the file, if it exists. An original stays an original, and a copy stays a copy.
+   * @throws the system's error
+   */
   editSync(change: (text: string) => string): void {
     if (this.disk.statusSync(this.path) === null) return;
     const [text, origin] = [change(this.text()), this.presentOrigin()];
@@ -59,7 +62,10 @@ export class GroupFile {
     this.disk.replaceFileSync(this.path, content, modeForReplacing(this.disk, this.path));
   }
 
-  /** Makes the file, if it exists, read as a copy. @throws the system's error */
+  /**
+   * Marks the file, if it exists, so that it is read as a copy.
+   * @throws the system's error
+   */
   markAsCopiedSync(): void {
     const origin = this.presentOrigin();
     this.editSync((text) => text.replace(origin, '<>'));
@@ -73,7 +79,7 @@ export class GroupFile {
     return this.originOf(this.disk.identitySync(this.path)?.id ?? '');
   }
 
-  /** A hard link in another folder is the same file, so the folder counts too. */
+  /** The identity of the file and of its directory. The directory is included because a hard link elsewhere is the same file. */
   private originOf(fileId: string): string {
     return `<${this.disk.identitySync(dirname(this.path))?.id ?? ''} ${fileId}>`;
   }

@@ -1,4 +1,6 @@
-/** The REPLCONF messages of durable groups: introductions in the handshake, records, and requests for votes. */
+/**
+ * The REPLCONF messages of durable groups: introductions (the statuses exchanged in the handshake), membership records, and vote requests.
+ */
 import { replicationPort } from '../../base/config/client-port.js';
 import { listedAddresses } from '../../failover/durable/addresses.js';
 import { formatAnswer, parseAnswer } from '../../failover/durable/answer.js';
@@ -17,7 +19,7 @@ import type { DurableGroup } from './durable-group.js';
 /**
  * This replica's introduction for a handshake that begins; null without durable mode.
  * @param localHost this server's address in the connection to the master
- * @param isHandingOver the other server leads only after this one has asked it to, so nothing that it says before counts against it
+ * @param isSwitchingOver the other server leads only after this one has told it to, so its status before that is no reason to refuse it
  */
 export function groupIntroduction(
   group: DurableGroup,
@@ -65,7 +67,7 @@ export function introduceMember(
   const address = { host: options.addressOn(connection), port: options.listeningPort };
   const unsupported = group.isEnabled ? group.oldReleases.check(address, replica) : null;
   if (unsupported !== null) {
-    // The earliest releases log the text of this error alone. After any other they take this server for a plain master.
+    // The earliest releases log the text of a LOADING error only. After any other error they mistake this server for a non-durable master.
     reply.error(`LOADING Refused: the replica ${unsupported}.`);
     return;
   }

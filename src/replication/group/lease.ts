@@ -1,24 +1,27 @@
 /**
- * How long the master of a durable group may assume that it has not been replaced.
+ * The read lease: how long the master of a durable group may assume that it has not been replaced.
  *
- * With each acknowledgement a replica promises that no other master begins for the master's `durable-lease`. The master does not know
- * when the acknowledgement was sent. So it counts from the time at which it appended the acknowledged bytes.
+ * With each acknowledgement a replica guarantees that no other master starts within the master's `durable-lease`. The master does not know
+ * when the acknowledgement was sent, so it counts from the time at which it appended the acknowledged bytes.
  *
  * Pure: times and offsets go in.
  */
 import { Deque } from '../../data/keyspace/store/deque.js';
 import { RENEWAL_MARGIN_MS, SAMPLE_INTERVAL_MS } from './times.js';
 
-/** The clocks of two machines may differ in speed by this part of the lease. */
+/** The clocks of two machines may drift apart by this fraction of the lease. */
 const DRIFT_MARGIN = 0.1;
-/** Later samples are left out while so many wait for their acknowledgement. */
+/** No further samples are taken while this many wait for their acknowledgement. */
 const MOST_SAMPLES = 32;
-/** A renewal wakes all replicas, so it begins late: so many round trips and a margin before the end, but in the second half. */
+/**
+ * A lease renewal wakes all replicas, so it starts late: this many round trips plus a margin before the lease expires, but not in its first
+ * half.
+ */
 const RENEWAL_ROUND_TRIPS = 3;
 /** The weight of a new sample in the average, as in TCP. */
 const ROUND_TRIP_WEIGHT = 1 / 8;
 
-/** One moment on both clocks. The monotonic clock stands still while the machine is suspended; the wall clock may be set. */
+/** One instant on both clocks. The monotonic clock stands still while the machine is suspended; the wall clock may be set. */
 interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
@@ -34,7 +37,7 @@ const NEVER: Moment = { monotonicMs: -Infinity, wallMs: -Infinity };
 export class Lease {
   private readonly samples = new Deque<Sample>();
   private confirmed: Moment = NEVER;
-  /** The master relies on a promise for so long. */
+  /** How long the master relies on a lease: its length minus the drift margin. */
   readonly usableMs: number;
   /** The age at which a lease that is in use should be renewed. */
   renewalMs: number;

@@ -1,4 +1,6 @@
-/** How this replica has lost its master. Its member of `vedette serve` reports a silent machine long before the timeout. */
+/**
+ * Determines whether and how this replica has lost its master. Its `vedette serve` member reports a silent machine long before the timeout.
+ */
 import { formatAddress } from '../../client/address.js';
 import { MISSED_HEARTBEAT_MS, SKEW_MS } from '../../failover/durable/times.js';
 import type { ReplicaSession } from '../master/replica-session.js';
@@ -8,7 +10,7 @@ import type { FactSources } from './server-facts.js';
 export class MasterSilence {
   /** Called after each report. */
   readonly listeners: (() => void)[] = [];
-  /** On the steady clock, as all times here. */
+  /** When the member last reported. All times here are on the steady clock. */
   reportedAtMs = 0;
   private reportedAddress = '';
 
@@ -18,7 +20,7 @@ export class MasterSilence {
     private readonly masterName: () => string | undefined,
   ) {}
 
-  /** The silence of the stream that no slow command explains. */
+  /** How long the replication stream has been silent, not counting what a slow command explains. */
   get masterSilentMs(): number {
     const link = this.sources.link();
     if (link === null) return Infinity;
@@ -34,7 +36,10 @@ export class MasterSilence {
     return this.busyPeers.excusedUntilMs(replica.options.introduction?.declaration?.name, silentSinceMs);
   }
 
-  /** From when the master's machine counts as silent; Infinity without a report. The member does not see the stream, which may still flow. */
+  /**
+   * From when the master's machine is considered silent; Infinity without a report. The stream must be silent too, because the member does
+   * not see it and it may still flow.
+   */
   get machineSilentAtMs(): number {
     const link = this.reportedAddress === '' ? null : this.sources.link();
     if (link === null || formatAddress(link) !== this.reportedAddress) return Infinity;
@@ -45,7 +50,7 @@ export class MasterSilence {
     return this.nowMs >= this.machineSilentAtMs;
   }
 
-  /** The silence of the stream alone tells of a loss only where masters send heartbeats. */
+  /** How the master was lost; null if it was not. Silence of the stream alone shows a loss only where masters send heartbeats. */
   get loss(): 'refused' | 'silent' | null {
     const { values } = this.sources.server.config;
     const link = this.sources.link();
@@ -55,14 +60,17 @@ export class MasterSilence {
     return this.isMachineSilent || this.masterSilentMs >= timeoutMs ? 'silent' : null;
   }
 
-  /** A master gets the same report about its only replica. It does not believe it if that replica was heard at about that time, or since. */
+  /**
+   * Whether a replica's machine is reported silent, as a master is told about its only replica. The report is ignored if that replica was
+   * heard at about that time, or since.
+   */
   includes({ address: host, port, lastHeardMs }: ReplicaSession): boolean {
     return (
       lastHeardMs < this.reportedAtMs - SKEW_MS && formatAddress({ host, port }) === this.reportedAddress
     );
   }
 
-  /** @param address of the server whose machine is silent; empty if there is none */
+  /** @param address that of the server whose machine is silent; empty if there is none */
   noteReport(address: string): void {
     this.reportedAddress = address;
     this.reportedAtMs = this.nowMs;

@@ -19,7 +19,7 @@ type AnswerCallback = (result: ReceivedAnswer | Extract<AskResult, string>, peer
 interface MemberLink {
   readonly link: CommandLink;
   readonly waiting: AnswerCallback[];
-  /** Ends a slow link; null for any other. */
+  /** The timer that closes a link whose handshake is slow; null for any other link. */
   expiry: Timer | null;
 }
 
@@ -48,8 +48,8 @@ export class MemberLinks {
   }
 
   /**
-   * Ends a poll. On a busy machine, or to a distant member, a handshake can take longer than any poll. Such a link stays for the
-   * next polls, because no election would ever end otherwise. It may still answer its old questions.
+   * Ends a poll. On a busy machine, or to a distant member, a handshake can take longer than any poll. Such a link is kept for the next
+   * polls, because no election would ever end otherwise. It may still deliver responses to its old requests.
    */
   hangUp(): void {
     for (const [name, member] of this.links) {
@@ -59,7 +59,7 @@ export class MemberLinks {
     }
   }
 
-  /** The callbacks of open questions are not called. */
+  /** Closes all links. The callbacks of pending requests are not called. */
   close(): void {
     for (const name of this.links.keys()) this.drop(name);
   }
@@ -73,7 +73,7 @@ export class MemberLinks {
     for (const done of this.drop(name)) done('unreachable');
   }
 
-  /** Returns the callbacks of the open questions. */
+  /** Closes a link, and returns the callbacks of its pending requests. */
   private drop(name: string): readonly AnswerCallback[] {
     const member = this.links.get(name);
     this.links.delete(name);

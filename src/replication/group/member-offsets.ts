@@ -10,20 +10,20 @@ import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 
 interface CountedMembership {
-  /** The replicas that count. */
+  /** The replicas whose acknowledgements count. */
   readonly replicas: ReadonlySet<MemberId>;
-  /** How many of them must have a write before it is acknowledged. */
+  /** How many replicas must have a write before it is acknowledged. */
   readonly acknowledgements: number;
-  /** How many of them must confirm a read. A master that serves alone needs no more replicas than it has. */
+  /** How many replicas must confirm a read. A master that serves alone needs no more replicas than it has. */
   readonly needed: number;
-  /** The greatest offsets, in descending order. */
+  /** The highest acknowledged offsets, in descending order. */
   readonly greatest: number[];
 }
 
 export interface MeasuredGroup {
   readonly record: GroupRecord | null;
   readonly servesAlone: boolean;
-  /** Another array after each change. Empty unless the server leads. */
+  /** The conditions for acknowledging a write. The array is replaced at each change, and is empty unless the server leads. */
   readonly requirements: readonly Requirement[];
 }
 
@@ -39,10 +39,10 @@ export class MemberOffsets {
   private servesAlone = false;
   private memberships: readonly CountedMembership[] = [];
 
-  /** @param offsetOf up to which offset a replica counts; -1 if it does not */
+  /** @param offsetOf the offset up to which a replica's acknowledgement counts; -1 if it does not count */
   constructor(private readonly offsetOf = confirmedOffsetOf) {}
 
-  /** @param onDisk a replica counts by the offset of its log on disk */
+  /** @param onDisk a replica's acknowledgement counts only up to its fsynced AOF offset */
   measure(group: MeasuredGroup, sessions: readonly ReplicaSession[], onDisk: boolean): void {
     const { record, requirements, servesAlone } = group;
     if (requirements !== this.requirements || servesAlone !== this.servesAlone) {

@@ -1,6 +1,6 @@
 /**
- * Finds out whether this replica would get answers from the other replicas of its durable group. Replicas have no links to
- * each other before an election, so it sends the question of a pre-vote, which promises nothing.
+ * Checks whether the other replicas of this replica's durable group would respond to it in an election. Replicas have no links to each
+ * other before an election, so it sends a pre-vote request, which has no effect.
  */
 import { PASSED, type CheckResult, type Trial } from '../../failover/checks.js';
 import { addressesOf, localAddressesOf } from '../../failover/durable/addresses.js';
@@ -11,7 +11,7 @@ import type { Server } from '../../engine/server/server.js';
 import type { DurableGroup } from './durable-group.js';
 import { MemberLinks } from './member-links.js';
 
-/** The nodes of a cluster need no trials, because their bus shows which of them reach each other. */
+/** The reachability checks of this replica. Cluster nodes need none, because their bus shows which of them reach each other. */
 export function memberTrials(server: Server, { isEnabled, record, memberId }: DurableGroup): Trial[] {
   if (!isEnabled || record === null || server.mode !== 'standalone' || server.role === 'master') return [];
   return allMembers(record)

@@ -14,7 +14,7 @@ export class OldReleases {
     return this.#recent.addresses(this.server.platform.clock.monotonicMs());
   }
 
-  /** Returns the reason against this server, or null. */
+  /** Returns why a peer's protocol version is unsupported, or null. */
   check(address: MemberAddress | null, { protocol }: ReceivedAnswer): string | null {
     const refusal = versionRefusal(protocol);
     if (refusal === null || address === null) return refusal;

@@ -1,4 +1,4 @@
-/** Servers that keep asking and get no link. INFO would not list them otherwise. */
+/** The addresses of servers that keep connecting and get no replication link. INFO would not list them otherwise. */
 import { MOST_VISITORS } from '../../failover/durable/answer.js';
 import { formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
 import { REFUSAL_REPORT_MS } from '../../failover/durable/times.js';

@@ -72,7 +72,7 @@ export function readFacts(
     isLogStalled: server.logStall.isStalled,
     isFsyncOverdue: server.logStall.isOverdue,
     usualFsyncMs: server.logStall.usualFsyncMs(nowMs),
-    // A server that hands over, or whose log fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
+    // A server that is switching over, or whose AOF fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
     priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
     isInPreferredZone:
       zone !== '' && zone === values[own.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
@@ -115,7 +115,7 @@ function replicaLink(session: ReplicaSession, nowMs: number, silence: Silence): 
   };
 }
 
-/** `replica-priority 0` does not keep a master from leading again. No other server could copy its last writes. */
+/** `replica-priority 0` does not keep a master from leading again, because no other server could fetch its last writes. */
 function priorityOf({ link, priority }: FactSources): number {
   return link() === null && priority() === 0 ? Number.MAX_SAFE_INTEGER : priority();
 }

@@ -1,4 +1,7 @@
-/** At a shutdown the group's file says where the server has stopped. This part must finish after those that save the data. */
+/**
+ * Records in the group file, during a shutdown, the position at which the server has stopped. This shutdown participant must finish after
+ * those that save the data.
+ */
 import type { ServerFacts } from '../../failover/durable/steps.js';
 import type { VoterState } from '../../failover/durable/voter-state.js';
 import type { Server } from '../../engine/server/server.js';

@@ -1,6 +1,7 @@
 /**
- * Compares the log with its watermark before a start loads it. A server of a durable group that has lost synced writes gives up its claim
- * (failover/durable/log-claim.ts), and so starts as a recovering one. Any other master has the only copy, and does not start.
+ * Compares the AOF with its watermark before it is loaded at startup. A server of a durable group that has lost synced writes gives up its
+ * durability claim (failover/durable/log-claim.ts), and so starts as recovering. Any other master has the only copy of the data, and does
+ * not start.
  */
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
@@ -13,7 +14,10 @@ import { GroupFile } from './group-file.js';
 
 const ACCEPT_ADVICE = 'To continue without them, run vedette-check-aof --accept-edits <filename.manifest>';
 
-/** The server then starts as a recovering one. @throws the system's error */
+/**
+ * Removes the durability claim from the group file, so that the server starts as recovering.
+ * @throws the system's error
+ */
 export function giveUpClaim({ config, platform: { disk } }: Server): void {
   new GroupFile(disk, disk.absolutePath(config.values['durable-group-file'])).editSync(withoutClaim);
 }
@@ -32,7 +36,7 @@ export function checkLogLength(server: Server, { directory, watermark }: Aof): s
     const isRestoredCopy = loss.isRestoredCopy && server.administration === null;
     if (isOnlyCopy ? !loss.isAccepted && !isRestoredCopy : loss.isGap)
       return server.administration === null ? `${loss.text}. ${ACCEPT_ADVICE}` : loss.text;
-    // The watermark goes last, so that a crash in between does not erase the evidence.
+    // The watermark is deleted last, so that a crash in between does not erase the evidence.
     giveUpClaim(server);
     disk.unlinkSync(directory.watermark.path);
     if (isOnlyCopy && isRestoredCopy) {

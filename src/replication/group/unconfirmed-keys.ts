@@ -15,7 +15,10 @@ import { isRecord, SESSION_RECORD_PREFIX } from '../stream-records.js';
 
 const BUCKETS = 256;
 const ALL_KEYS = BUCKETS;
-/** Bounds the cost at full speed, where most buckets would be taken anyway. */
+/**
+ * Beyond this many arguments in one turn, writes count as touching all keys. That bounds the cost at full speed, where most buckets would
+ * be marked anyway.
+ */
 const MOST_ARGUMENTS_PER_TURN = 128;
 const LARGEST_COMMAND_BYTES = 64 * 1024;
 

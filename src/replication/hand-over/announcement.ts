@@ -1,9 +1,9 @@
 /**
- * Reads the hellos that sentinels publish on this server. They show where the sentinels are, and when they tell clients
- * about a new master.
+ * Reads the hello messages that sentinels publish on this server. They show where the sentinels are, and when they announce a new master to
+ * clients.
  *
- * After a hand-over the old master keeps its paused clients waiting for that. Each client then finds the new master at
- * its first attempt.
+ * After a switchover the old master keeps its paused clients waiting for that announcement. Each client then finds the new master at its
+ * first attempt.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
@@ -12,7 +12,7 @@ import type { MemberAddress } from '../../failover/durable/group-record.js';
 import type { Server } from '../../engine/server/server.js';
 import type { MisdirectedClients } from '../misdirected-clients.js';
 
-/** Longer than sentinels need to agree. */
+/** The maximum wait for a sentinel to announce the new master. It is longer than sentinels need to agree. */
 const LONGEST_WAIT_MS = 1000;
 /** Sentinels publish a hello at least every six seconds. */
 const HELLO_VALID_MS = 15_000;
@@ -29,7 +29,7 @@ export interface HeardSentinel {
   readonly heardMs: number;
 }
 
-/** Tells sentinels, which are subscribed to this channel, to ask the servers for their state now. */
+/** Tells sentinels, which are subscribed to the hello channel, to query the servers' state now. */
 export function announceChange(pubsub: PubSub): void {
   pubsub.publish(HELLO_CHANNEL, 'durable-group-changed');
 }
@@ -62,7 +62,7 @@ export class Announcement {
     return [...this.heard.values()].filter(({ heardMs }) => heardMs > sinceMs);
   }
 
-  /** Calls back when a sentinel has announced the master, after a second at the latest, and at once without sentinels. */
+  /** Calls back when a sentinel has announced the master, after a second at the latest, and immediately without sentinels. */
   waitFor(master: MemberAddress, then: () => void): void {
     this.cancel();
     const { pubsub, platform } = this.server;
@@ -103,7 +103,7 @@ export class Announcement {
     const hasChanged = before !== undefined && (before.host !== master.host || before.port !== master.port);
     if (before === undefined) this.misdirectedClients.onSentinelFound();
     else if (hasChanged) this.misdirectedClients.onSentinelSwitched();
-    // A sentinel may know the new master by another host than this server does. Then the change of the host tells.
+    // A sentinel may know the new master by another host than this server does, so any change of its master's address also counts.
     const awaited = this.awaited?.master;
     if (awaited?.port !== master.port) return;
     if (hasChanged || awaited.host === master.host) this.finish(true);

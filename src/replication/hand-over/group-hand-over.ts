@@ -1,10 +1,10 @@
 /**
- * The hand-over of a master outside a cluster before its shutdown. Writes are paused from the choice of a successor on, so no
- * acknowledged write is lost.
+ * The switchover of a master outside a cluster before its shutdown. Writes are paused from the choice of a successor on, so no acknowledged
+ * write is lost.
  *
- * The master exchanges roles with its best replica, as with FAILOVER, and tries the next one if that fails. Vedette's
- * sentinels see that at once and announce the successor. A stock sentinel is ordered to fail over instead. If none takes the order,
- * or if somebody else is replacing this master already, the master ends as it would without a hand-over.
+ * The master swaps roles with its best replica, as with FAILOVER, and tries the next one if that fails. Vedette's sentinels see that
+ * immediately and announce the successor. A stock sentinel is sent SENTINEL FAILOVER instead. If none accepts that, or if somebody else is
+ * replacing this master already, the master shuts down as it would without a switchover.
  */
 import { ReplyError } from '../../client/reply.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -19,9 +19,9 @@ import type { HandOverWay } from './shutdown-hand-over.js';
 import { Sentinels } from './sentinels.js';
 import { ANSWER_MS, PREFERENCE_MS, Successors, type Successor } from './successors.js';
 
-/** The hand-over ends a little before the wait of the shutdown, so that the final work finds a settled role. */
+/** The switchover may use this fraction of the shutdown's remaining time, so that the final shutdown work finds a settled role. */
 const SHARE_OF_TIMEOUT = 0.9;
-/** Commands that arrive within this time after the pause get a refusal. Later ones may meet a closed connection. */
+/** Commands that arrive within this time after the pause get an error. Later ones may meet a closed connection. */
 const ARRIVAL_MS = 4;
 
 export interface GroupHandOverParts {
@@ -35,20 +35,20 @@ export interface GroupHandOverParts {
   readonly addressOf: (session: ReplicaSession) => MemberAddress;
   /** Makes this server a replica of the master that a sentinel has promoted, and sends waiting clients away. */
   readonly stepDown: (master: MemberAddress) => void;
-  /** Lets {@link GroupHandOver.onProgress} be called at the end of this turn. */
+  /** Schedules a call of {@link GroupSwitchover.onProgress} for the end of this turn. */
   readonly noteProgress: () => void;
 }
 
 type Stage =
-  /** A durable master goes on with writes while it waits for the first answers. */
+  /** A durable master goes on with writes while it waits for the first responses of replicas and sentinels. */
   | { readonly name: 'asking' }
-  /** Then it pauses, and sends the replies to the last writes. */
+  /** The durable master has paused writes, and sends the replies to the last ones. */
   | { readonly name: 'pausing'; readonly sinceMs: number }
   | { readonly name: 'choosing' }
-  /** A stock sentinel is at work. */
+  /** A stock sentinel is performing the failover. */
   | { readonly name: 'ordered' }
   | { readonly name: 'exchanging'; target: Successor | null }
-  /** No sentinel has announced the successor. It saves its role, and the other replicas get the last writes. */
+  /** No sentinel has announced the successor. The successor saves its role, and the other replicas get the last writes. */
   | { readonly name: 'settling'; readonly successor: Successor; isSaved: boolean };
 
 interface Attempt {
@@ -99,13 +99,13 @@ export class GroupHandOver implements HandOverWay {
     noteProgress();
   }
 
-  /** Takes the next step. Called after answers, acknowledgements and waits. */
+  /** Takes the next step. Called after responses, acknowledgements and timers. */
   onProgress(): void {
     const { attempt } = this;
     if (attempt === null) return;
     const { stage, successors } = attempt;
     const isUndecided = stage.name === 'exchanging' ? stage.target === null : stage.name === 'choosing';
-    // A second new master would be one too many.
+    // Give up if a replica was promoted meanwhile, because the group must not get a second new master.
     if (isUndecided && successors.promoted !== null && this.parts.isMaster())
       return this.end(`${successors.promoted.name} has been promoted meanwhile`);
     switch (stage.name) {
@@ -155,7 +155,10 @@ export class GroupHandOver implements HandOverWay {
     }
   }
 
-  /** A replica that somebody promotes or redirects tells this server nothing. It only ends its link. */
+  /**
+   * Checks what has become of the replicas. A replica that somebody promotes or redirects does not notify this server; it only closes its
+   * link.
+   */
   private lookAtReplicas(): void {
     const { attempt } = this;
     const { server, replicas, isMaster } = this.parts;
@@ -186,7 +189,7 @@ export class GroupHandOver implements HandOverWay {
   private choose(attempt: Attempt): void {
     const { server, replicas, failover, isMaster } = this.parts;
     const { successors, sentinels } = attempt;
-    // An operator or a sentinel has begun a hand-over meanwhile.
+    // An operator or a sentinel has started a switchover meanwhile.
     if (failover.isActive) return;
     if (!isMaster()) return this.end(null);
     if (!server.shutdown.isInProgress) return this.end('the shutdown was aborted');
@@ -197,11 +200,11 @@ export class GroupHandOver implements HandOverWay {
     if (sentinels.needOrder) {
       if (!sentinels.takeOrder)
         return this.end('its sentinels would not notice a switchover, and do not accept SENTINEL FAILOVER');
-      // The sentinel may choose any replica, by offsets that are seconds old.
+      // Wait until no replica lags, because the sentinel may choose any replica, by offsets that are seconds old.
       if (this.laggingReplicas().size === 0) this.order(attempt);
       return;
     }
-    // A failed exchange has disconnected the replicas, and they cannot return during the next one.
+    // A failed role swap has disconnected the replicas, and they cannot reconnect during the next one.
     const online = new Set(replicas.list.filter(({ isOnline }) => isOnline).map(({ name }) => name));
     const isBack = ({ name }: Successor): boolean => online.has(name);
     if (successors.remaining.some(isBack)) this.exchange(attempt);
@@ -211,12 +214,12 @@ export class GroupHandOver implements HandOverWay {
     const { server, stepDown } = this.parts;
     server.log.notice('Asking a sentinel to fail over.');
     attempt.stage = { name: 'ordered' };
-    // This pause outlasts an aborted shutdown, because the order cannot be taken back.
+    // This pause outlasts an aborted shutdown, because SENTINEL FAILOVER cannot be cancelled.
     server.pause.begin('failover', Infinity, true);
     attempt.sentinels.orderFailover((outcome) => {
       server.beginTurn();
       if (typeof outcome === 'string') return this.end(`the sentinel does not fail over: ${outcome}`);
-      // The password goes only to a server that was this one's replica.
+      // Follow only a server that was this one's replica, because the password is sent to it.
       const successor = attempt.successors.all.find(
         ({ address, link }) =>
           address.port === outcome.port && [address.host, link?.remoteAddress].includes(outcome.host),
@@ -272,7 +275,7 @@ export class GroupHandOver implements HandOverWay {
     return new Map(lagging.map(({ name }) => [name, offset]));
   }
 
-  /** Sentinels that have missed the hand-over may still promote any replica that is alive. */
+  /** Whether a live replica still lacks writes. Sentinels that have missed the switchover may still promote any replica that is alive. */
   private isAnyLagging({ lagging, successors }: Attempt): boolean {
     return successors.all.some(({ name, link }) => {
       const offset = lagging.get(name);

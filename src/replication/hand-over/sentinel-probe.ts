@@ -1,6 +1,6 @@
 /**
- * Tells the kind of sentinels that this server cannot reach, from their own connections to it. After the notice of a change,
- * Vedette's sentinels ask for INFO at once. Stock ones go on with their pings.
+ * Detects the kind of sentinels that this server cannot reach, from their connections to it. After a change notification, Vedette's
+ * sentinels request INFO immediately. Stock ones go on with their pings.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -20,7 +20,7 @@ export class SentinelProbe {
   private kind: 'own' | 'stock' | null = null;
   private readonly before: readonly Counts[];
   private readonly timer: Timer;
-  /** A sentinel had sent a command at the last look, so it runs, and has had time to read the notice since. */
+  /** A sentinel had sent a command at the last check, so it is running, and has had time to read the notification since. */
   private wasActive = false;
 
   constructor(server: Server, onChange: () => void) {
@@ -35,7 +35,7 @@ export class SentinelProbe {
     });
   }
 
-  /** `none`: no sentinel is connected. */
+  /** The detected kind. `own`: Vedette's sentinels. `none`: no sentinel is connected. `open`: not known yet. */
   get result(): 'own' | 'stock' | 'none' | 'open' {
     return this.connected.length === 0 ? 'none' : (this.kind ?? 'open');
   }
@@ -51,7 +51,7 @@ export class SentinelProbe {
   private look(): void {
     const active = this.connected.filter(({ client, commands }) => client.totalCommands > commands);
     const asking = active.filter(({ client, infoRequests }) => client.infoRequests > infoRequests);
-    // A stock sentinel asks every ten seconds, so a single one may have done that by chance.
+    // Require a majority, because a stock sentinel requests INFO every ten seconds and a single one may have done so by chance.
     if (asking.length >= majorityOf(this.connected.length)) this.kind ??= 'own';
     else if (this.wasActive && 2 * asking.length < active.length) this.kind ??= 'stock';
     this.wasActive = active.length > 0;

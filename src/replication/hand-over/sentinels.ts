@@ -1,9 +1,10 @@
 /**
- * The sentinels of a master that shuts down, or that its replica refuses: their kind, and the order to a stock one.
+ * Requests to the sentinels of a master that shuts down, or that its replica refuses: detects whether they are Vedette's or stock ones, and
+ * sends SENTINEL FAILOVER to a stock one.
  *
- * Sentinels of Redis and Valkey do not notice a hand-over between the servers. They name the former master for 20 seconds
- * longer than a dead one. So the master orders SENTINEL FAILOVER instead, while its writes are paused and its replicas have
- * all of them. It sends no password, because any client can publish the hello that names a sentinel.
+ * Sentinels of Redis and Valkey do not notice a switchover between the servers. They name the former master for 20 seconds longer than a
+ * dead one. So the master sends SENTINEL FAILOVER instead, while its writes are paused and its replicas have all of them. It sends no
+ * password, because any client can publish the hello that names a sentinel.
  */
 import type { CommandLink } from '../../client/command-link.js';
 import { fieldsOf, ReplyError } from '../../client/reply.js';
@@ -22,7 +23,7 @@ interface Found {
   readonly masterName: string;
   /** The master's address, as the sentinel knows it. */
   readonly master: string;
-  /** The lowest one gets the order, so that all replicas choose the same sentinel. */
+  /** The sentinel with the lowest rank gets SENTINEL FAILOVER, so that all replicas choose the same one. */
   readonly rank: string;
 }
 
@@ -41,7 +42,7 @@ export class Sentinels {
   private hasStockSentinel = false;
   private readonly probe: SentinelProbe;
 
-  /** Asks the sentinels for their kind. */
+  /** Probes the sentinels for their kind. */
   constructor(
     private readonly server: Server,
     sentinels: readonly HeardSentinel[],
@@ -53,7 +54,7 @@ export class Sentinels {
     this.probe = new SentinelProbe(server, onChange);
   }
 
-  /** Whether further answers are not worth waiting for. Without any answer the wait is longer, because a wrong guess costs more. */
+  /** Whether further responses are not worth waiting for. Without any response the wait is longer, because a wrong guess costs more. */
   isSettled(waitedMs: number): boolean {
     if (this.hasOwnSentinel || waitedMs >= PREFERENCE_MS) return true;
     if (this.hasAnswer) return this.awaited.size === 0 || waitedMs >= ANSWER_MS;
@@ -61,17 +62,17 @@ export class Sentinels {
     return result === 'own' || (this.awaited.size === 0 && result !== 'open');
   }
 
-  /** Stock sentinels watch this server, and no sentinel is known that notices a hand-over between the servers. */
+  /** Stock sentinels watch this server, and no sentinel is known that notices a switchover between the servers. */
   get needOrder(): boolean {
     return this.hasAnswer ? this.hasStockSentinel && !this.hasOwnSentinel : this.probe.result === 'stock';
   }
 
-  /** A stock sentinel takes orders about the master. */
+  /** A stock sentinel is reachable that accepts commands about the master. */
   get takeOrder(): boolean {
     return this.found !== null;
   }
 
-  /** Asks the sentinel that takes the order whether it reaches enough others for a failover by vote. */
+  /** Checks whether the chosen stock sentinel reaches enough others for a failover by vote. */
   checkQuorum(done: (hasQuorum: boolean) => void): void {
     this.found?.link.send(['SENTINEL', 'CKQUORUM', this.found.masterName], (reply) =>
       done(!(reply instanceof ReplyError && reply.code === 'NOQUORUM')),
@@ -127,10 +128,10 @@ export class Sentinels {
       const fields = fieldsOf(reply);
       this.hasStockSentinel ||= !isOwn;
       const isMine = fields !== null && this.isMaster(fields);
-      // A sentinel with a password tells nothing, but its hello has arrived here.
+      // A sentinel with a password only replies with an error, but its hello has arrived here, so it watches this server.
       if (isOwn) this.hasOwnSentinel ||= isMine || fields?.get('runid') === '' || reply instanceof ReplyError;
       else if (isMine) {
-        // An order to a second sentinel would begin a second failover.
+        // Prefer a sentinel that is already failing over, because a command to another one would start a second failover.
         const isAtWork = fields.get('flags')?.includes('failover_in_progress') === true;
         const rank = isAtWork ? '' : `${address.host} ${address.port}`;
         if (this.found === null || rank < this.found.rank)

@@ -1,16 +1,16 @@
 /**
- * A master that is told to shut down hands over to a replica first, so that clients find a new master instead of an error.
- * Any master does so with the option FAILOVER, and that of a durable group also with `shutdown-hand-over`.
+ * A master that is told to shut down switches over to a replica first, so that clients find a new master instead of an error. Any master
+ * does so with the option FAILOVER, and that of a durable group also with `shutdown-hand-over`.
  */
 import type { Server } from '../../engine/server/server.js';
 import type { ShutdownOptions, ShutdownParticipant } from '../../engine/server/shutdown.js';
 
-/** A way to hand over: a cluster has another one than a group with sentinels. */
+/** How a master switches over: a cluster has another strategy than a group with sentinels. */
 export interface HandOverWay {
   readonly isUnderWay: boolean;
-  /** It only asks other processes so far, so clients need not wait. */
+  /** The switchover is only probing other processes so far, so clients need not be paused. */
   readonly isAsking?: boolean;
-  /** @param done gets null after a hand-over, or the reason why this server is still the master */
+  /** @param done gets null after a switchover, or the reason why this server is still the master */
   begin(done: (problem: string | null) => void): void;
 }
 
@@ -48,7 +48,7 @@ export function shutdownHandOver(server: Server, facts: HandOverFacts): Shutdown
       return hasBegun ? !facts.way().isUnderWay : !isDue(options);
     },
     waitingStarted: beginIfDue,
-    // A replica that was still connecting can take over by now.
+    // A replica that was still connecting may be able to take over by now.
     waitingGoesOn(options) {
       if (!hasBegun) beginIfDue(options);
     },

@@ -1,8 +1,8 @@
 /**
  * The replicas that may take over from a master that shuts down.
  *
- * The master asks each one on a connection of its own. That shows before any change of role that the master can reach the
- * replica and log in, tells its `replica-priority`, and shows at once when the replica's process ends.
+ * The master probes each one on a separate connection. That shows before any change of role that the master can reach the replica and log
+ * in, reveals its `replica-priority`, and shows immediately when the replica's process exits.
  */
 import type { CommandLink } from '../../client/command-link.js';
 import { infoFields } from '../../client/info.js';
@@ -13,13 +13,13 @@ import type { Server } from '../../engine/server/server.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import { openPeerLink } from '../peer-link.js';
 
-/** A replica that has not answered after this time delays no other one. */
+/** A replica that has not responded after this time delays no other one. */
 export const ANSWER_MS = 100;
-/** A replica with a better priority or handicap has this time to catch up. */
+/** A replica with a better priority or a lower election penalty has this long to catch up. */
 export const PREFERENCE_MS = 1000;
 /** A replica that this server has disconnected is back within this time. */
 const RETURN_MS = 2000;
-/** The priority of a replica that may not tell it. It comes last. */
+/** The priority of a replica that is not permitted to report it. Such a replica comes last. */
 const UNKNOWN_PRIORITY = Number.MAX_SAFE_INTEGER;
 
 export interface Successor {
@@ -27,13 +27,13 @@ export interface Successor {
   readonly name: string;
   readonly address: MemberAddress;
   link: CommandLink | null;
-  /** Null until it has answered. */
+  /** The replica's `replica-priority`; null until it has responded. */
   priority: number | null;
-  /** `durable-handicap` */
+  /** The replica's `durable-handicap`; lower is better. */
   handicap: number;
-  /** Why it does not take over; null without such a reason. */
+  /** Why the replica cannot take over; null if nothing blocks it. */
   obstacle: string | null;
-  /** When it last had a link to this server. */
+  /** When the replica last had a link to this server. */
   linkedMs: number;
 }
 
@@ -52,8 +52,8 @@ export class Successors {
   }
 
   /**
-   * Asks a replica once. It is asked again only if it has not answered, or has ended, and has come back with a new link.
-   * @param obstacle known before the question
+   * Probes a replica once. It is probed again only if it has not responded, or has exited, and has come back with a new link.
+   * @param blocker a reason against the replica that is known before the probe
    */
   ask(session: ReplicaSession, address: MemberAddress, obstacle: string | null): void {
     if (this.asked.has(session)) return;
@@ -87,7 +87,7 @@ export class Successors {
     return this.all.map(({ name, obstacle }) => `${name} ${obstacle ?? 'has not caught up'}`).join(', ');
   }
 
-  /** Whether further answers are not worth waiting for. */
+  /** Whether further responses are not worth waiting for. */
   haveAnswered(waitedMs: number): boolean {
     const answers = this.remaining.map(({ priority }) => priority !== null);
     return !answers.includes(false) || waitedMs >= (answers.includes(true) ? ANSWER_MS : PREFERENCE_MS);

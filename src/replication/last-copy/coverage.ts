@@ -2,7 +2,7 @@
 import { groupOfStoredTerm, parseStoredTerm } from '../../failover/durable/history.js';
 import { compareTerms, isForcedSince, NO_TERM } from '../../failover/durable/term.js';
 
-/** What is known of the place of a dataset. `term` is a stored term, which names its group. */
+/** What is known of the position of a dataset. `term` is a stored term, which names its group. */
 export interface DatasetPlace {
   readonly replid?: string;
   readonly offset?: number;

@@ -1,7 +1,8 @@
 /**
- * The facts about this server's own dataset that a verdict needs: which histories it has, and where it last changed.
+ * The facts about this server's dataset that the resynchronization verdict (verdict.ts) needs: which replication histories it has, and
+ * where it last changed.
  *
- * Snapshots store the histories, because PSYNC's single id does not outlast FLUSHALL, a freed backlog or a second restart.
+ * Snapshots store the histories, because PSYNC's single id does not survive FLUSHALL, a freed backlog or a second restart.
  */
 import type { KeyCounts } from '../../client/info.js';
 import { Request } from '../../base/resp/request.js';
@@ -15,15 +16,15 @@ import { kindOfCommand } from './stream-commands.js';
 import type { Tail } from './verdict.js';
 
 export class DatasetHistory {
-  /** The dataset has changed since it was loaded or copied. */
+  /** The dataset has changed since it was loaded or received from a master. */
   private isChanged = false;
   private changeCount = 0;
-  /** No change lies after this offset. Infinity: the stream has not counted the last one. */
+  /** No change of the dataset lies after this offset. Infinity: the stream has not counted the last change. */
   private changedUpTo = 0;
-  /** The dataset is still exactly at this end of an ancestor. */
+  /** The ancestor history at whose end the loaded dataset exactly is; null if there is none. */
   private loadedAncestor: PreviousHistory | null = null;
 
-  /** @param isPlain whether this is a guarded server without a member */
+  /** @param isUnmanaged whether the guard is on and no member manages this server */
   constructor(
     private readonly server: Server,
     private readonly persistence: Persistence,
@@ -46,7 +47,7 @@ export class DatasetHistory {
     return this.isChanged;
   }
 
-  /** No change lies after this offset. Null if no offset counts the last one. */
+  /** The offset after which the dataset has not changed. Null if no offset counts the last change. */
   get lastChangeOffset(): number | null {
     this.noteChanges();
     const { backlog } = this.history.stream;
@@ -63,7 +64,7 @@ export class DatasetHistory {
     };
   }
 
-  /** Valid until {@link onStarted}. */
+  /** Whether the loaded snapshot is one that the server saved itself as a replica. Valid until {@link onStarted}. */
   get isLoadedFromOwnSave(): boolean {
     return this.server.keyspace.loadedFields.has(BY_REPLICA_FIELD);
   }
@@ -72,7 +73,7 @@ export class DatasetHistory {
     return this.server.keyspace.size === 0 && this.persistence.snapshots.functions.length === 0;
   }
 
-  /** The server has loaded its files, and has taken their position if it can resume from it. */
+  /** The server has loaded its files, and has adopted their position if it can resume from it. */
   onStarted(): void {
     const { lastLoadedPosition: last, loadedEnding, isLoadedAhead } = this.persistence.aof;
     const logged = last === null ? [] : historyOf(last.replid, last.offset + 1);
@@ -119,7 +120,7 @@ export class DatasetHistory {
     loadedFields.delete(HISTORIES_FIELD);
   }
 
-  /** Null if the backlog does not reach back to the offset. */
+  /** Whether the backlog has writes after the offset; null if it does not reach back that far. */
   private tailInBacklog(offset: number): Tail | null {
     const { backlog } = this.history.stream;
     if (backlog === null || offset + 1 < backlog.first || offset > backlog.offset) return null;
@@ -134,7 +135,7 @@ export class DatasetHistory {
     return hasWrites ? 'writes' : 'none';
   }
 
-  /** Runs periodically and before a demotion, so that the path of a write has nothing to do. */
+  /** Detects changes of the dataset. Runs periodically and before a demotion, so that the write path has nothing to do. */
   noteChanges(): void {
     const { server, history } = this;
     if (server.keyspace.dirty === this.changeCount) return;

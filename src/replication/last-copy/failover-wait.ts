@@ -1,6 +1,6 @@
 /**
- * How long a replica that refuses its master waits for a failover. Stock sentinels do not notice the refusal, so the replica
- * asks one of them for SENTINEL FAILOVER.
+ * How long a replica that refuses its master waits for a failover. Stock sentinels do not notice the refusal, so the replica sends SENTINEL
+ * FAILOVER to one of them.
  */
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import type { Server } from '../../engine/server/server.js';
@@ -8,26 +8,29 @@ import type { Announcement } from '../hand-over/announcement.js';
 import { Sentinels } from '../hand-over/sentinels.js';
 
 /**
- * `possible`: sentinels or voters can replace the master, or may do so when more of them are back. `impossible`: they exist,
- * but will not promote this replica. `none`: nothing that fails over has shown itself.
+ * Whether a failover can come. `possible`: sentinels or voters can replace the master, or may do so when more of them are back.
+ * `impossible`: they exist, but will not promote this replica. `none`: no sentinel or voter has shown itself.
  */
 export type FailoverOutlook = 'possible' | 'impossible' | 'none';
 
 /** Sentinels that watch a group show themselves to a replica within this time. */
 const HELLO_MS = 3000;
-/** After a cold start the sentinels may come later than the servers. Another replica may be about to take over, too. */
+/**
+ * The wait for a failover that does not look possible yet. After a cold start the sentinels may come later than the servers, and another
+ * replica may be about to take over.
+ */
 const PATIENCE_MS = 15_000;
-/** Clients write to the master meanwhile, and a late failover would discard all that. */
+/** The maximum wait for a failover. Clients write to the master meanwhile, and a late failover would discard all that. */
 const MAX_WAIT_MS = 300_000;
 const ASK_AGAIN_MS = 3000;
 
 export interface WaitFacts {
-  /** Those of the refused master and of the process before it, which a stock sentinel shows for up to ten seconds. */
+  /** The run ids of the refused master and of the process before it, which a stock sentinel shows for up to ten seconds. */
   readonly masterRunIds: readonly (string | null)[];
   /** This process has had a master's stream, and with it the hello messages of any sentinels. */
   readonly hasBeenLinked: boolean;
   readonly canSave: boolean;
-  /** Null outside a cluster. */
+  /** Whether the cluster can fail over; null outside a cluster. */
   readonly clusterOutlook: FailoverOutlook | null;
 }
 
@@ -35,7 +38,7 @@ export class FailoverWait {
   private sinceMs: number | null = null;
   private inquiry: { readonly sentinels: Sentinels; readonly sinceMs: number } | null = null;
   private hasOrdered = false;
-  /** When the sentinels first turned out to be stock ones that take no order. */
+  /** When the sentinels first turned out to be stock ones that do not accept SENTINEL FAILOVER. */
   private inertSinceMs: number | null = null;
 
   constructor(
@@ -103,7 +106,7 @@ export class FailoverWait {
     // Vedette's sentinels act by themselves, unless they are too few for the quorum.
     if (!sentinels.needOrder && server.steadyNowMs - (this.sinceMs ?? sinceMs) < PATIENCE_MS) return;
     this.hasOrdered = true;
-    // The order needs no votes, so in a minority it could compete with a failover of the majority.
+    // Check the quorum first: SENTINEL FAILOVER needs no votes, so in a minority it could compete with a failover of the majority.
     sentinels.checkQuorum((hasQuorum) => {
       if (!hasQuorum) return void (this.inertSinceMs = null);
       server.log.notice('Asking a sentinel for SENTINEL FAILOVER, so that the data stay in the group.');

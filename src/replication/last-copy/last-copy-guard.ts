@@ -1,9 +1,9 @@
 /**
- * Keeps a full resynchronization from destroying the only copy of data: the dataset is saved to a file first, unless the
- * master is known to have its writes.
+ * Keeps a full resynchronization from destroying the only copy of data: the dataset is saved to a file first, unless the master is known to
+ * have its writes.
  *
- * For members and durable groups the terms are the evidence (coverage.ts). Other servers ask their master for a report before
- * PSYNC (verdict.ts). If the master has lost the history, they refuse it for as long as a failover may come.
+ * For members and durable groups the terms are the evidence (coverage.ts). Other servers request a report from their master before PSYNC
+ * (verdict.ts). If the master has lost the history, they refuse it for as long as a failover may come.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
@@ -22,12 +22,12 @@ import { SavedCopies, type Doubt } from './saved-copies.js';
 import type { TailSource } from './tail-copy.js';
 import { judgeResync, type Assignment, type Verdict } from './verdict.js';
 
-/** After a failed save, and after a refusal that has cost the master a snapshot. */
+/** The backoff after a failed save, and after a refusal that has cost the master a snapshot. */
 const RETRY_MS = 5000;
-/** In place of the offset after which the writes are saved. */
+/** The value of `securedAfterOffset` that means that the entire dataset is saved. */
 const ALL_DATA = -1;
 
-/** What the guard asks of a cluster node. */
+/** The facts that the guard needs from a cluster node. */
 export interface ShardFacts {
   /** The dataset is that of a shard which this node has left. */
   readonly hasOtherShardData: () => boolean;
@@ -43,7 +43,7 @@ export interface LastCopyContext {
   readonly announcement: () => Announcement;
   readonly shard: () => ShardFacts | null;
   readonly isDurable: () => boolean;
-  /** The place of a log that the server has not loaded; null if its dataset is in memory. */
+  /** The position of an AOF that the server has not loaded; null if its dataset is in memory. */
   readonly unloadedPlace: () => DatasetPlace | null;
   /** The link to the master may connect again. */
   readonly onIdle: () => void;
@@ -69,15 +69,15 @@ export class LastCopyGuard {
   private isSaveOutdated = false;
   private retryTimer: Timer | null = null;
   private saveProblem: string | null = null;
-  /** The count of changes at which the dataset of a member was saved, or was known to be on a live master. */
+  /** The change counter at which a member's dataset was saved, or was known to be on a live master. */
   private securedAtChange: number | null = null;
   /** The writes after this offset are in a file, or on a live master. */
   private securedAfterOffset = Infinity;
 
-  /** The master's answer in the present handshake: null if it has none, undefined if it was not asked. */
+  /** The master's report in the current handshake: null if it has none, undefined if none was requested. */
   private report: MasterReport | null | undefined = undefined;
   private refusal: string | null = null;
-  /** These are described in `OwnDataset`. */
+  /** The next fields are described in `LocalDataset`. */
   private assignment: Assignment = 'same';
   private hasRefused = false;
   private isCopy = false;
@@ -100,7 +100,9 @@ export class LastCopyGuard {
     });
   }
 
-  /** Whether this server checks its master. Durable groups have a stricter rule, and a migration follows any source. */
+  /**
+   * Whether this server checks its master before it synchronizes. Durable groups have a stricter rule, and a migration follows any source.
+   */
   get isOn(): boolean {
     const { config, administration } = this.context.server;
     const { values } = config;
@@ -131,7 +133,10 @@ export class LastCopyGuard {
     return this.isSaving || this.retryTimer !== null;
   }
 
-  /** The check for a new handshake; null without one. @param isHandingOver the master is this server's own successor */
+  /**
+   * The check of the master for a new handshake; null without one.
+   * @param isSwitchingOver the master is this server's own successor
+   */
   beginCheck(isHandingOver: boolean): MasterCheck | null {
     const { server, history } = this.context;
     this.report = undefined;
@@ -156,14 +161,17 @@ export class LastCopyGuard {
   allowsReplacement(source: DatasetPlace): boolean {
     const { persistence, history, unloadedPlace } = this.context;
     const unloaded = unloadedPlace();
-    // After a refusal the server loads its log, and the next attempt saves it.
+    // After a refusal the server loads its AOF, and the next attempt saves the data.
     if (unloaded !== null) return coverageOf(unloaded, source) === 'covered';
     if (this.isPlain) return this.allowsPlainReplacement(source);
     const coverage = coverageOf({ ...persistence.snapshots.streamPosition(), term: history.term }, source);
     return coverage === 'covered' || this.secureMember(coverage);
   }
 
-  /** The same for the node of a member that leaves its shard. @param isFollowing its master is alive, and so has all of its data */
+  /**
+   * Whether a member's cluster node may discard its dataset now to leave its shard. If not, the dataset is being saved.
+   * @param isFollowing its master is alive, and so has all of its data
+   */
   allowsLeaving(isFollowing: boolean): boolean {
     if (isFollowing) this.securedAtChange = this.context.server.keyspace.dirty;
     return this.secureMember('doubtful');
@@ -198,7 +206,7 @@ export class LastCopyGuard {
     this.dataset.noteChanges();
     this.isPromoted = false;
     if (assignment === 'same') return;
-    // Members send REPLICAOF by themselves.
+    // A REPLICAOF from a member is automatic, so it counts as a failover and not as an operator's decision.
     this.assignment = this.context.server.administration === null ? assignment : 'failover';
     this.isForeign = false;
     this.endRefusal();
@@ -224,7 +232,7 @@ export class LastCopyGuard {
     this.isCopy = false;
   }
 
-  /** The present dataset counts as complete and current: it was synchronized or reloaded, or this server was promoted. */
+  /** The current dataset is considered complete and up to date: it was synchronized or reloaded, or this server was promoted. */
   onDatasetAccepted(): void {
     this.securedAtChange = this.saveProblem = null;
     this.securedAfterOffset = Infinity;
@@ -232,7 +240,7 @@ export class LastCopyGuard {
     this.endRefusal();
   }
 
-  /** The guard is on, and no member decides for this server. */
+  /** The guard is on, and no member manages this server. */
   private get isPlain(): boolean {
     return this.isOn && this.context.server.administration === null;
   }
@@ -305,7 +313,7 @@ export class LastCopyGuard {
   private allowsPlainReplacement({ replid, offset = 0 }: DatasetPlace): boolean {
     const { report, dataset } = this;
     if (dataset.isEmpty) return true;
-    // The next handshake asks for the report.
+    // The next handshake requests the report.
     if (report === undefined) return false;
     const announced = historyOf(replid, offset + 1);
     if (report !== null) {
@@ -354,7 +362,7 @@ export class LastCopyGuard {
     return false;
   }
 
-  /** Null if neither the backlog nor the AOF reaches back to the point. */
+  /** The source of the writes after a point; null if neither the backlog nor the AOF reaches back to it. */
   private tailAfter(point: SharedPoint): TailSource | null {
     const { history, diskBacklog } = this.context;
     const { offset } = point;

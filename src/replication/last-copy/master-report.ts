@@ -1,4 +1,4 @@
-/** What a replica learns about its master's dataset before PSYNC, and the texts in which it travels. Pure. */
+/** What a replica learns about its master's dataset before PSYNC, and its wire format. Pure. */
 import * as v from 'valibot';
 import { countKeys, type InfoFields, type KeyCounts } from '../../client/info.js';
 import { decodeJson, flagShape } from '../../failover/durable/shapes.js';
@@ -10,20 +10,20 @@ export interface MasterProcess {
   readonly uptimeMs: number;
   /** False for a replica that passes the stream on. */
   readonly isMaster: boolean;
-  /** It has been a replica since its start. Null: INFO does not tell a promotion from a restart. */
+  /** The master was promoted: it started as a replica. Null if INFO cannot distinguish a promotion from a restart. */
   readonly isPromoted: boolean | null;
-  /** Its dataset may come from an AOF, in which stock servers keep no replication id. */
+  /** The master's dataset may come from an AOF, in which stock servers keep no replication id. */
   readonly hasLoadedLog: boolean;
   readonly hasStartedEmpty: boolean;
-  /** Its dataset has changed since its start. */
+  /** The master's dataset has changed since its start. */
   readonly hasChanges: boolean;
   readonly keys: KeyCounts;
 }
 
 export interface MasterReport {
-  /** The present history, then those that it continues. */
+  /** The master's current replication history, then those from which it has branched off. */
   readonly histories: readonly PreviousHistory[];
-  /** Null if the master has told nothing but its reply to PSYNC. */
+  /** Null if the master has reported nothing but its reply to PSYNC. */
   readonly process: MasterProcess | null;
 }
 
@@ -81,7 +81,7 @@ export function reportInInfo(info: InfoFields): MasterReport | null {
   };
 }
 
-/** What a replica says about itself when it asks for the report. */
+/** What a replica reports about itself when it requests the master's report. */
 export interface Question {
   readonly replid: string;
   readonly offset: number;

@@ -9,19 +9,19 @@ import type { LastCopyGuard } from './last-copy-guard.js';
 import { formatReport, parseQuestion, type MasterProcess, type Question } from './master-report.js';
 import { RETURN_MS } from './verdict.js';
 
-/** A replica that refuses asks again at least once a second. */
+/** A refusing replica is forgotten after this long without a query. It repeats its query at least once a second. */
 const ASKING_MS = 5000;
 
 export interface RefusingReplica {
   readonly address: string;
   readonly port: number;
   readonly askedMs: number;
-  /** The connection of its last question. */
+  /** The connection of the replica's last query. */
   readonly client: Client;
 }
 
 export class ReportService {
-  /** By the replica's run id, because several replicas can have one address. */
+  /** The replicas that refuse this master, by run id, because several replicas can have one address. */
   private readonly refusing = new Map<string, RefusingReplica>();
   /** When the dataset was loaded. */
   private startedMs = 0;
@@ -40,7 +40,7 @@ export class ReportService {
     this.hasStartedEmpty = this.server.keyspace.size === 0;
   }
 
-  /** Answers REPLCONF DATASET-ORIGIN. */
+  /** Handles REPLCONF DATASET-ORIGIN. */
   answer(client: Client, options: ReplconfOptions, questionText: string): string {
     const { server, history, process } = this;
     const question = parseQuestion(questionText);
@@ -54,7 +54,7 @@ export class ReportService {
     return `${server.runId} ${history.identity.replid} ${this.stateForOlderRelease(question, process)}`;
   }
 
-  /** Sentinels must learn of these replicas from this master, because they may be the only ones that have the data. */
+  /** The replicas that refuse this master. Sentinels must learn of them from it, because they may be the only ones that have the data. */
   refusingReplicas(): RefusingReplica[] {
     this.forgetSilent();
     return [...this.refusing.values()].filter(({ client }) => this.replicas.of(client) === undefined);

@@ -8,7 +8,10 @@ import type { Server } from '../../engine/server/server.js';
 import { nextRewoundWritesName, removeOldFiles as removeOldTails } from '../rewind/kept-writes.js';
 import { TailCopy, type TailSource } from './tail-copy.js';
 
-/** `doubtful`: an incident. `diverged`: a failover has left writes behind. `unknown`: no evidence either way. */
+/**
+ * Why data are saved before they are discarded. `doubtful`: an incident. `diverged`: a failover has left writes behind. `unknown`: no
+ * evidence either way.
+ */
 export type Doubt = 'doubtful' | 'diverged' | 'unknown';
 
 /** Each kind has its own limit, so that routine files never displace those of an incident. */
@@ -19,7 +22,7 @@ const FILES: Readonly<Record<Doubt, { readonly prefix: string; readonly maxCount
 };
 const BUSY_RETRY_MS = 100;
 
-/** Gets the reason why the data are not saved, or null. */
+/** Called with the error if the data were not saved, or with null. */
 type Done = (problem: string | null) => void;
 
 export class SavedCopies {
@@ -36,7 +39,10 @@ export class SavedCopies {
     });
   }
 
-  /** @param offset the last one before the writes */
+  /**
+   * Saves the writes at the end of the stream to a file.
+   * @param offset the last offset before these writes
+   */
   saveTail(source: TailSource, offset: number, done: Done): void {
     const { server, persistence, directory } = this;
     const name = nextRewoundWritesName(this.fileNames, offset);
@@ -123,7 +129,7 @@ export class SavedCopies {
     return same?.name ?? `${FILES[doubt].prefix}-${(files.at(0)?.number ?? 0) + 1}-${identity}.rdb`;
   }
 
-  /** The newest comes first. */
+  /** The existing files of one kind, the newest first. */
   private filesOf(doubt: Doubt): { readonly name: string; readonly number: number }[] {
     const pattern = new RegExp(`^${FILES[doubt].prefix}-(\\d+)-[\\w-]+\\.rdb$`);
     return this.fileNames

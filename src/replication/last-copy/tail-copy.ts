@@ -10,7 +10,7 @@ import type { Server } from '../../engine/server/server.js';
 import type { StreamCursor } from '../backlog.js';
 import { kindOfCommand } from './stream-commands.js';
 
-/** Clients wait for each slice. */
+/** The bytes that are copied in one turn. Clients wait for each slice. */
 const SLICE_BYTES = 256 * 1024;
 
 export interface TailSource {
@@ -20,7 +20,7 @@ export interface TailSource {
   readonly open: (onReadable: () => void, onFailed: (problem: string) => void) => StreamCursor;
 }
 
-/** Without writes there is no file. */
+/** The result of copying the tail. No file is created if it has no writes. */
 export type TailResult = { readonly writeCount: number } | { readonly problem: string };
 
 export class TailCopy {
@@ -107,7 +107,10 @@ export class TailCopy {
     return decoder.errorText !== '' || isCut ? 'the stream has bytes that are no command' : null;
   }
 
-  /** A master repeats SELECT after a restart and for each new replica. */
+  /**
+   * Whether a SELECT names the database that was assumed, and no other one has keys. A master repeats SELECT after a restart and for each
+   * new replica.
+   */
   private isOnlyDatabase(index: number): boolean {
     const { databases, size } = this.server.keyspace;
     return index === this.source.lastDatabase && databases.at(index)?.size === size;

@@ -10,7 +10,7 @@ import { sharedPoint, type SharedPoint } from '../dataset/histories.js';
 import type { PreviousHistory } from '../identity.js';
 import type { MasterProcess, MasterReport } from './master-report.js';
 
-/** Replicas connect again within this time. A master that has served for longer without one has the data that clients expect. */
+/** Replicas reconnect within this time. A master that has served for longer without one has the data that clients expect. */
 export const RETURN_MS = 60_000;
 /** The servers of a cold start find each other within this time. */
 const LATE_START_MS = 3000;
@@ -19,7 +19,7 @@ const UPTIME_ERROR_MS = 1000;
 /** The PINGs and hello messages by which the files of an idle master and its replica can differ. */
 const HEARTBEATS_BYTES = 8192;
 
-/** Who has named the master. `same`: the dataset came from its address, or the configuration names it. */
+/** Who assigned the master to this replica. `same`: the dataset came from the master's address, or the configuration names it. */
 export type Assignment = 'same' | 'failover' | 'operator';
 
 /** Whether the dataset has changed after a position. */
@@ -31,19 +31,19 @@ export interface OwnDataset {
   readonly tailAfter: (point: SharedPoint) => Tail;
   readonly keys: KeyCounts;
   readonly assignment: Assignment;
-  /** It was copied from a master, and this server has been a replica since. */
+  /** The dataset was received from a master, and this server has been a replica since. */
   readonly isCopy: boolean;
-  /** A server that keeps nothing on disk has loaded it from the file of an earlier synchronization, which may be months old. */
+  /** A server without persistence has loaded the dataset from the file of an earlier synchronization, which may be months old. */
   readonly isLeftover: boolean;
-  /** It has changed since it was copied or loaded. */
+  /** The dataset has changed since it was received or loaded. */
   readonly hasChanges: boolean;
-  /** The run id of the master with which it was last synchronized. */
+  /** The run id of the master with which the dataset was last synchronized. */
   readonly sourceRunId: string | null;
-  /** The time since the last bytes of that master; Infinity if this process has had none. */
+  /** The time since the last bytes from that master; Infinity if this process has had none. */
   readonly awayMs: number;
-  /** This server has refused a master since then. Neither time nor a further restart brings the lost writes back. */
+  /** This server has refused a master since its last synchronization. Neither time nor a further restart brings the lost writes back. */
   readonly hasRefused: boolean;
-  /** Only a master that has begun from nothing counts as one that has lost the history. */
+  /** A restart of the master is trusted: only a master that has started from nothing is considered to have lost the history. */
   readonly trustsRestarts: boolean;
 }
 
@@ -92,7 +92,7 @@ function rollbackLoss(
   shared: SharedPoint,
   tail: Tail,
 ): string | null {
-  // A copy got its later histories from this master too, whose file may be from the moment of its promotion.
+  // A replica got its later histories from this master too, whose file may date from the time of its promotion.
   const isFromMaster = own.assignment === 'same' && own.isCopy;
   const missingBytes = own.histories[isFromMaster ? 0 : shared.ownIndex].end - 1 - shared.offset;
   if (own.trustsRestarts || missingBytes === 0) return null;
@@ -119,7 +119,7 @@ function unrelatedLoss(
   const wasSource = own.assignment === 'same' && own.isCopy && !own.trustsRestarts;
   if (wasSource && isOlderThanLink(master, own)) return reason;
   if (isEstablished(own, master, hasPast)) return null;
-  // Only the keys tell about a stock AOF, and the master may have deleted some since this server's last write.
+  // For a stock AOF only the key count is evidence, and the master may have deleted keys since this server's last write.
   if (master.isPromoted === null && master.hasLoadedLog) return null;
   const hasFewer = hasFewerKeys(master, own);
   // A snapshot from the time of this replica's writes would have named their history.
@@ -131,7 +131,7 @@ function unrelatedLoss(
   return isLost && hasFewer ? reason : null;
 }
 
-/** The process was running while this replica still had another master's stream. */
+/** Whether the master's process was already running while this replica still had another master's stream. */
 function isOlderThanLink(master: MasterProcess, own: OwnDataset): boolean {
   return master.uptimeMs > own.awayMs + UPTIME_ERROR_MS;
 }
@@ -140,7 +140,10 @@ function isRecent(own: OwnDataset): boolean {
   return own.assignment === 'same' && own.awayMs <= RETURN_MS;
 }
 
-/** The group has gone on without this server. @param hasGoneOn the master has restarted or taken over since the loss */
+/**
+ * Whether the group has gone on without this server.
+ * @param hasGoneOn the master has restarted or taken over since the loss
+ */
 function isEstablished(own: OwnDataset, master: MasterProcess, hasGoneOn: boolean): boolean {
   if (own.hasRefused || isRecent(own)) return false;
   // A stock master cannot save the writes that a failover would discard, so it is replaced only if it lacks most keys.
@@ -148,7 +151,9 @@ function isEstablished(own: OwnDataset, master: MasterProcess, hasGoneOn: boolea
   return hasGoneOn || (master.hasChanges && master.uptimeMs > (mayLoseMore ? LATE_START_MS : RETURN_MS));
 }
 
-/** Keys with a time to live may have expired at the master, so only a large difference counts for those. */
+/**
+ * Whether the master has clearly fewer keys. Keys with a time to live may have expired there, so only a large difference counts for those.
+ */
 function hasFewerKeys({ keys }: MasterProcess, own: OwnDataset): boolean {
   return keys.persistent < own.keys.persistent || 2 * keys.total < own.keys.total;
 }

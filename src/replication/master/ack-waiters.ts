@@ -1,8 +1,8 @@
 /**
  * Clients that are blocked by WAIT and WAITAOF until replicas have their writes.
  *
- * The waits are checked after every acknowledgement. When clients begin to wait, the master asks its replicas for an
- * acknowledgement once per turn.
+ * The waits are checked after every acknowledgement. When clients begin to wait, the master requests an acknowledgement from its replicas
+ * once per turn.
  */
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Server } from '../../engine/server/server.js';
@@ -47,7 +47,7 @@ export class AckWaiters {
     this.begin({ ...lastWriteOf(client), replicas, local: null }, timeoutMs);
   }
 
-  /** WAITAOF: the same for disks. */
+  /** WAITAOF: replies when the client's last write is on the local disk and the replicas' disks as requested, or after the timeout. */
   waitForDisks(client: Client, local: number, replicas: number, timeoutMs: number): void {
     this.begin({ ...lastWriteOf(client), replicas, local }, timeoutMs);
   }

@@ -1,10 +1,10 @@
 /**
  * Full resynchronisation on the master: decides when to take a snapshot, which replicas share it, and sends it.
  *
- * A snapshot begins between two execution units and has the offset of that moment. Later writes wait in the backlog,
- * behind the cursor of each replica that cannot take them beside the snapshot (interleaving.ts). With `repl-diskless-sync` the snapshot goes directly to the replicas, followed by an
- * end mark. Otherwise the master saves it to the RDB file and sends that file after its length. Replicas that need different
- * versions of the format get one snapshot after the other.
+ * A snapshot begins between two execution units and has the offset of that moment. Later writes wait in the backlog, behind the cursor of
+ * each replica that cannot receive them interleaved with the snapshot (interleaving.ts). With `repl-diskless-sync` the snapshot goes
+ * directly to the replicas, followed by an end mark. Otherwise the master saves it to the RDB file and sends that file after its length.
+ * Replicas that need different versions of the format get one snapshot after the other.
  */
 import type { ReplicaSnapshots, SnapshotJob } from '../../engine/persistence/replica-snapshots.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
@@ -35,7 +35,7 @@ type CurrentSnapshot =
       paused: boolean;
     };
 
-/** The parts of replication that a full resynchronisation uses. */
+/** The components of replication that a full resynchronisation uses. */
 export interface FullSyncContext {
   readonly server: Server;
   readonly history: History;
@@ -168,7 +168,7 @@ export class FullSync {
     this.snapshot = null;
   }
 
-  /** The plans for the replicas that wait. A replica that cannot hold the dataset is refused, and so keeps its own. */
+  /** The snapshot plans for the waiting replicas. A replica that cannot hold the dataset is refused, and so keeps its own. */
   private planWaiting(): Map<ReplicaSession, SnapshotPlan> {
     const plans = new Map<ReplicaSession, SnapshotPlan>();
     for (const session of this.context.replicas.receivers) {
@@ -299,7 +299,7 @@ export class FullSync {
       if (theirs.supportsEof && !options.supportsEof) continue;
       if (theirs.supportsPsync2 && !options.supportsPsync2) continue;
       if (!options.filter.data || !options.filter.functions) continue;
-      // The backlog does not keep the bytes that the other replica has got beside the snapshot.
+      // The backlog does not keep the bytes that the other replica has already received interleaved with the snapshot.
       const isKept = cursor !== null && (history.stream.backlog?.first ?? Infinity) <= offset + 1;
       if (!isKept && !options.snapshotOnly) continue;
       history.stream.forgetSelection();

@@ -5,7 +5,7 @@ import type { OutgoingStream } from '../outgoing-stream.js';
 import type { ReplicaSession } from './replica-session.js';
 import { lagSeconds, type Replicas } from './replicas.js';
 
-/** Less memory beyond the backlog is the usual lag, and is not worth a resynchronization or a garbage collection. */
+/** Less memory than this beyond the backlog is the usual lag, and is not worth a resynchronization or a garbage collection. */
 const MIN_LAG_BYTES = 8 * 1024 * 1024;
 
 export class LaggingReplicas implements ReleasableMemory {
@@ -22,7 +22,7 @@ export class LaggingReplicas implements ReleasableMemory {
   release(): boolean {
     const { server, stream } = this;
     const dropped = this.replicas.receivers.filter((session) => this.isDispensable(session));
-    // Each drop may make the others necessary.
+    // Check again for each replica, because each disconnection may make the others indispensable.
     for (const session of dropped.sort((a, b) => b.pendingBytes - a.pendingBytes)) {
       if (!this.isDispensable(session)) continue;
       server.statistics.outputLimitDisconnections++;
@@ -38,7 +38,7 @@ export class LaggingReplicas implements ReleasableMemory {
 
   private isDispensable(session: ReplicaSession): boolean {
     const { clients, config, steadyNowMs } = this.server;
-    // The lag of a durable group's write quorum is exempt, so a replica that writes wait for has none left.
+    // The lag of a durable group's write quorum is exempt, so a replica that writes wait for has no lag left to count.
     const lagBytes = session.pendingBytes - clients.exemptOutputBytes(session.client);
     if (lagBytes < config.values['repl-backlog-size'] + MIN_LAG_BYTES) return false;
     const maxLagSeconds = config.values['min-replicas-max-lag'];

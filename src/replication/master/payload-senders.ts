@@ -8,7 +8,7 @@ import type { ReplicaSession, SnapshotSender } from './replica-session.js';
 
 /** Sends a snapshot while it is being taken. */
 export class StreamedSnapshotSender implements SnapshotSender {
-  /** Pieces, and the callbacks for the bytes before them. */
+  /** The pieces to send, and between them the callbacks for the bytes before each. */
   private readonly queue: (Buffer | (() => void))[] = [];
   private queued = 0;
   /** When the kernel last accepted bytes, or when bytes became pending. */
@@ -86,7 +86,7 @@ export class SnapshotFileSender implements SnapshotSender {
   ) {
     let problem: Error | null = null;
     try {
-      // The file is opened at once, because the next command may replace it by a later snapshot.
+      // The file is opened immediately, because the next command may replace it by a later snapshot.
       this.remaining = platform.disk.statusSync(path)?.sizeBytes ?? 0;
       this.file = platform.disk.openSync(path, 'read');
       session.send(Buffer.from(`$${this.remaining}\r\n`, 'latin1'));

@@ -1,7 +1,7 @@
-/** Tells from a replica's handshake which snapshots and commands it understands. Pure. */
+/** Infers from a replica's handshake which snapshots and commands it understands. Pure. */
 import type { Reader } from '../../engine/persistence/snapshot/version-choice.js';
 
-/** The capability by which a replica of this server says that it reads all dialects. */
+/** The capability by which a Vedette replica announces that it reads all RDB dialects. */
 export const ALL_DIALECTS_CAPABILITY = 'all-dialects';
 /** Redis announces this capability from 8.0 on, and never its version. */
 export const REDIS_8_CAPABILITY = 'rdb-channel-repl';
@@ -13,7 +13,7 @@ export const LIMITED_KINDS = ['classic', 'redis8', 'valkey8', 'valkey9'] as cons
 export type LimitedKind = (typeof LIMITED_KINDS)[number];
 export type ReplicaKind = LimitedKind | 'any';
 
-/** The parts of a handshake that tell the kind. */
+/** The fields of a handshake that reveal the kind of replica. */
 export interface Announcements {
   readonly listeningPort: number;
   readonly readsAllDialects: boolean;
@@ -29,7 +29,7 @@ const READERS: Readonly<Record<LimitedKind, Reader>> = {
   valkey9: { name: 'Valkey 9', dialect: 'valkey' },
 };
 
-/** A number that orders releases. Its whole part is the major number. */
+/** A number that orders Valkey releases. Its integer part is the major version. */
 export function valkeyVersionOf(major: number, minor: number): number {
   return major + minor / 1000;
 }

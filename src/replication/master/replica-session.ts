@@ -16,7 +16,7 @@ import { START, type Offset } from '../identity.js';
 import { Channel, partHeader } from '../interleaving.js';
 import { kindOf, type Announcements, type ReplicaKind } from './replica-kind.js';
 
-/** The most of the stream in one call of the system. */
+/** The maximum number of stream bytes in one system call. */
 const MAX_GATHERED_BYTES = 1024 * 1024;
 
 /** The options that a client sets with REPLCONF before it becomes a replica. */
@@ -24,7 +24,7 @@ export class ReplconfOptions implements Announcements {
   listeningPort = 0;
   /** `ip-address`: shown instead of the address of the connection. */
   announcedAddress: string | null = null;
-  /** The id of its node in a cluster; null if it has not told it. */
+  /** The replica's node id in a cluster; null if it has not sent one. */
   nodeId: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
@@ -32,13 +32,13 @@ export class ReplconfOptions implements Announcements {
   readsAllDialects = false;
   isRedis8 = false;
   valkeyVersion: number | null = null;
-  /** The introduction of a replica in durable mode; null for any other. */
+  /** The handshake status of a replica in durable mode; null for any other. */
   introduction: GroupAnswer | null = null;
   /** The id in that introduction, if this server was in durable mode too. */
   memberId: MemberId | null = null;
   /** `rdb-only`: the connection is closed after the snapshot. */
   snapshotOnly = false;
-  /** `follower`: the client is a backup, and no replica. */
+  /** `follower`: the client is a backup process, not a replica. */
   isFollower = false;
   /** REPLCONF CATCH-UP: the stored term and the offset that another replica expects of this one's dataset. */
   catchUpPlace: string | null = null;
@@ -53,7 +53,7 @@ export class ReplconfOptions implements Announcements {
 
 /** Sends a snapshot to one replica. */
 export interface SnapshotSender {
-  /** The socket can take more bytes. */
+  /** The socket can accept more bytes. */
   pump(): void;
   /** For how long the replica has not received anything although bytes were pending; 0 if that delays no snapshot. */
   stalledMs(nowMs: number): number;
@@ -85,7 +85,7 @@ export class ReplicaSession implements ConnectionHandler {
   readonly kind: ReplicaKind;
   /** The history whose stream the replica gets; null before its snapshot begins, and if it wants only the snapshot. */
   history: History | null = null;
-  /** The replica gets nothing more, because it could not take what comes next. Its connection is about to be closed. */
+  /** The replica gets nothing more, because it could not process what comes next. Its connection is about to be closed. */
   isStopped = false;
   /** The highest acknowledged offsets: applied by the replica, and durable on its disk. */
   ackOffset: Offset = START;
@@ -98,19 +98,19 @@ export class ReplicaSession implements ConnectionHandler {
   bytesSent = 0;
   /** The last acknowledgement said that the replica does not sync each write. */
   countsInMemory = false;
-  /** As the last acknowledgement said. */
+  /** The LIMIT and UNSAVED values of the replica's last acknowledgement. */
   limitOffset = Infinity;
   hasSavedRecords = true;
-  /** The last acknowledgement named this offset within an incomplete command; 0 if it named none. */
+  /** The RECEIVED offset of the last acknowledgement, which lies within an incomplete command; 0 if it had none. */
   receivedOffset = 0;
-  /** Lower is a better successor. Null if the replica takes no part in batches (stream-batches.ts). */
+  /** The replica's rank as a successor; lower is better. Null if it takes no part in batches (stream-batches.ts). */
   batchRank: number | null = null;
   isSpare = false;
-  /** The stream is being sent beside the snapshot (interleaving.ts). */
+  /** The stream is being interleaved with the snapshot (interleaving.ts). */
   isInterleaving = false;
   private onlineSinceMs = 0;
   private hasAcknowledged = false;
-  /** The last acknowledgement said what is on the replica's disk. */
+  /** The last acknowledgement included the replica's fsynced AOF offset. */
   private hasLog = false;
 
   constructor(
@@ -202,7 +202,7 @@ export class ReplicaSession implements ConnectionHandler {
   }
 
   /**
-   * The offset up to which a durable group may count on this replica; -1 if it counts for nothing now.
+   * The offset up to which this replica's acknowledgement counts in a durable group; -1 if it does not count now.
    * @param onDisk only what is on the replica's disk counts, if the replica syncs each write
    */
   confirmedOffset(onDisk: boolean): number {
@@ -233,7 +233,7 @@ export class ReplicaSession implements ConnectionHandler {
     }
   }
 
-  /** Writes bytes that are no part of the stream to the connection at once. */
+  /** Immediately writes bytes that are not part of the stream to the connection. */
   send(bytes: Buffer): void {
     if (this.isInterleaving) this.write(partHeader(Channel.Payload, bytes.length));
     this.write(bytes);
@@ -250,7 +250,7 @@ export class ReplicaSession implements ConnectionHandler {
     }
   }
 
-  /** Offers several blocks to the kernel in one call, which wakes the replica once. Returns false unless it takes them all. */
+  /** Offers several blocks to the kernel in one call, which wakes the replica once. Returns false unless the kernel accepts them all. */
   private writeBlocks(cursor: StreamCursor): boolean {
     const { connection } = this;
     if (connection.tryWritev === undefined || this.isInterleaving || !(cursor instanceof BacklogCursor))

@@ -98,7 +98,10 @@ export class Replicas {
     };
   }
 
-  /** Enough members have confirmed this offset. The others are spare, unless they are better successors. With -1 none is. */
+  /**
+   * Chooses the spare replicas, which get the stream in batches: those that have not confirmed `reachedOffset`, unless they are better
+   * successors than those that have. With -1 none is spare.
+   */
   chooseSpares(reachedOffset: number, onDisk = false): void {
     let bestRank = Infinity;
     for (const session of this.list) {
@@ -114,7 +117,7 @@ export class Replicas {
     }
   }
 
-  /** Sends new bytes of the stream to every online replica, and to a spare one only if there are so many. */
+  /** Sends new bytes of the stream to every online replica, and to a spare one only if at least `batchBytes` are pending. */
   feed(batchBytes: number): void {
     for (const session of this.receivers) {
       if (session.isStopped) {
@@ -128,8 +131,8 @@ export class Replicas {
   }
 
   /**
-   * Disconnects replicas that have a reply pending, because a replica would take the reply for a part of the stream. Only
-   * REPLCONF ACK gets no reply.
+   * Disconnects replicas that have a reply pending, because a replica would mistake the reply for a part of the stream. Only REPLCONF ACK
+   * gets no reply.
    */
   disconnectAnswered(): void {
     for (const session of this.receivers) {

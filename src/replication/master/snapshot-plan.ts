@@ -35,7 +35,7 @@ export function planSnapshot(
   return { version, backLengths, isTranslated };
 }
 
-/** Older releases of Vedette read only the long form. */
+/** The form of the listpack back-lengths for a replica. Older releases of Vedette read only the long form. */
 function backLengthsFor(replica: Announcements, source: ReplicaSnapshots): BackLengthForm {
   if (replica.readsAllDialects) return 'long';
   if (replica.valkeyVersion !== null)

@@ -1,10 +1,10 @@
 /**
- * Sends the stream in batches to the replicas of a durable group that no reply waits for. To wake a replica for one write costs
- * several times as much as the write, and with `appendfsync always` also an fsync.
+ * Sends the stream in batches to the replicas of a durable group that no reply waits for. To wake a replica for one write costs several
+ * times as much as the write, and with `appendfsync always` also an fsync.
  *
- * The replicas that have confirmed the latest write get the next one at once, and the others are *spare*. A spare replica that
- * confirms a write first takes the place of a slower one. So a replica that stalls or dies delays replies by one batch at most.
- * The master still replies only when enough replicas have confirmed the write.
+ * The replicas that have confirmed the latest write get the next one immediately, and the others are *spare*. A spare replica that confirms
+ * a write first replaces a slower one. So a replica that stalls or dies delays replies by one batch at most. The master still replies only
+ * when enough replicas have confirmed the write.
  *
  * A large write also reaches the spare replicas later, so that the others have the master's bandwidth until they have confirmed it.
  */
@@ -14,15 +14,15 @@ import { BATCH_MS } from '../group/times.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { Replicas } from './replicas.js';
 
-/** With fewer turns in a batch its timer costs as much as it saves. */
+/** With fewer turns than this in a batch, its timer costs as much as it saves. */
 const FEWEST_TURNS = 4;
 /** The replies to a large write go out before the spare replicas get it. */
 const AFTER_REPLIES_MS = 1;
-/** One of so many large writes goes to all replicas at once, so that a faster one can take the place of a slower one. */
+/** One in this many large writes goes to all replicas simultaneously, so that a faster replica can replace a slower one. */
 const LARGE_WRITES_PER_RACE = 16;
 
 export class StreamBatches {
-  /** Runs while the master is busy enough for batches. */
+  /** The batch timer, which runs while the master is busy enough for batches. */
   private timer: Timer | null = null;
   /** The turns that have added to the stream in this interval. */
   private turns = 0;
@@ -30,9 +30,9 @@ export class StreamBatches {
   /** The end of the stream at the last {@link feed}. */
   private fedOffset = 0;
   private isDue = false;
-  /** Runs while a large write has a head start. */
+  /** The timer that runs while the spare replicas are held back from a large write. */
   private headStart: Timer | null = null;
-  /** The end of that write; Infinity once it is confirmed. */
+  /** The end offset of the large write that has a head start; Infinity once it is confirmed. */
   private headStartOffset = Infinity;
   private largeWrites = 0;
 
@@ -45,7 +45,7 @@ export class StreamBatches {
   /** Sends the new bytes of this turn to the replicas that need them now. */
   feed(lateReplyMs: number): void {
     const { stream } = this;
-    // WAIT, a lease and a change of the group need the answers to control commands.
+    // WAIT, a lease and a membership change need the acknowledgements of control commands.
     const isUrgent = this.isDue || stream.lastControlOffset > this.fedOffset;
     const isLarge = stream.lastLargeOffset > this.fedOffset;
     this.fedOffset = stream.offset;

@@ -11,7 +11,7 @@ import { kindOf } from './replica-kind.js';
 import { ReplconfOptions, ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 
-/** The parts of replication that PSYNC and SYNC use. */
+/** The components of replication that PSYNC and SYNC use. */
 export interface SyncServiceContext {
   readonly server: Server;
   readonly history: History;
@@ -116,7 +116,7 @@ export class SyncService {
         `${cursor.isOnDisk ? ', from the append-only log' : ''}.`,
     );
     session.history = history;
-    // A replica that is far behind must not count from an old record on, because writes could then wait for it.
+    // A replica that is far behind must not join the write quorum at an old record, because writes could then wait for it.
     session.resumedOffset = cursor.isOnDisk ? null : from - 1;
     session.goOnline(cursor, false, server.steadyNowMs);
     onOnline();

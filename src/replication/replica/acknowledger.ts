@@ -1,4 +1,4 @@
-/** Writes a replica's REPLCONF ACK, and remembers what it has said. commands/sync-commands.ts explains the words. */
+/** Writes a replica's REPLCONF ACK, and remembers what it has sent. commands/sync-commands.ts explains the arguments. */
 import type { Connection } from '../../base/platform/platform.js';
 import { CommandWriter } from '../../base/resp/command-writer.js';
 import type { Offset } from '../identity.js';
@@ -7,7 +7,7 @@ import type { StreamApplier } from './stream-applier.js';
 
 /** This replica as a member of a durable group. Without durable mode nothing is limited. */
 export interface AcknowledgingMember {
-  /** The offset up to which the group may count on this replica. */
+  /** The offset up to which this replica's acknowledgements may count toward the write quorum. */
   readonly limitOffset: number;
   readonly hasSavedRecord: boolean;
   readonly hasDurableMaster: boolean;
@@ -19,15 +19,15 @@ export interface AcknowledgingMember {
 }
 
 export class Acknowledger {
-  /** A member of a durable group acknowledges in each turn. */
+  /** The writer is reused, because a member of a durable group acknowledges in each turn. */
   private readonly writer = new CommandWriter();
   private saidApplied: Offset | null = null;
   private saidDurable: Offset | null = null;
   private saidCounted = -1;
   private saidSaved = true;
-  /** The last acknowledgement did not count in full, so another one has to follow. */
+  /** The last acknowledgement had a limit, so another one has to follow. */
   private hasSaidLimit = false;
-  /** The rank for batches holds until the end of its connection. */
+  /** The last batch rank that was sent. It holds until its connection closes. */
   private saidRank = NO_RANK;
   private rankedConnection: Connection | null = null;
 
@@ -84,7 +84,7 @@ export class Acknowledger {
     if (diskOffset !== null) writer.text('FACK').integer(diskOffset);
     if (saysLimit) writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(this.saidCounted);
     if (saysReceived) writer.text('RECEIVED').integer(applier.receivedOffset);
-    // Redis and earlier releases ignore further words.
+    // Redis and earlier releases ignore further arguments.
     if (saysRank) writer.text('RANK').integer(rank);
     if (countsInMemory) writer.text('COUNT').text('MEMORY');
     const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;

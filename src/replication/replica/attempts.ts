@@ -28,7 +28,7 @@ export class Attempts {
     return isRefusal ? delayAfterRefusalMs(++this.refusedSnapshots) : retryDelayMs(this.failures);
   }
 
-  /** Begins the quick attempts again. Returns the milliseconds until the first one. */
+  /** Restarts the quick retries. Returns the milliseconds until the first one. */
   quicken(): number {
     this.failures = 1;
     return retryDelayMs(this.failures);

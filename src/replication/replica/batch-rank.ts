@@ -1,15 +1,15 @@
 /**
- * Whether batches (master/stream-batches.ts) would harm this replica. The longest copy wins an election, so a replica may fall behind
- * only beside one that is at least as good a successor.
+ * Whether receiving the stream in batches (master/stream-batches.ts) would harm this replica. The longest history wins an election, so a
+ * replica may fall behind only while another one is at least as good a successor.
  */
 import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
 import { LONG_ABSENCE_MS } from '../../failover/durable/times.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The replica gets each write at once, and no other one falls behind because of it. */
+/** The rank of a replica that gets each write immediately, and because of which no other one falls behind. */
 export const NO_RANK = -1;
 
-/** Lower is better, in the order of an election: priority, zone, handicap. */
+/** This replica's rank as a successor. Lower is better, in the order of an election: priority, zone, election penalty. */
 export function batchRank(server: Server): number {
   const { values } = server.config;
   const priority = values['replica-priority'];

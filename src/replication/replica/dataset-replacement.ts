@@ -6,7 +6,7 @@ import type { Persistence } from '../../engine/persistence/persistence.js';
 import { Progress } from '../../engine/server/progress.js';
 import type { Server } from '../../engine/server/server.js';
 
-/** The parts of the server that a load uses. */
+/** The components of the server that a snapshot load uses. */
 export interface SnapshotLoadContext {
   readonly server: Server;
   readonly persistence: Persistence;
@@ -14,7 +14,10 @@ export interface SnapshotLoadContext {
   readonly detachReplicas: () => void;
 }
 
-/** Why no snapshot is loaded once the final work of a shutdown has begun: the files would not be those of the dataset. */
+/**
+ * The error for a snapshot that arrives after the final work of a shutdown has begun. It is not loaded, because the saved files would not
+ * match the dataset.
+ */
 export const SHUTTING_DOWN =
   'MASTER <-> REPLICA sync: The snapshot is not loaded, because this server shuts down';
 
@@ -33,7 +36,7 @@ export class DatasetAside {
     expectGrowth(Infinity);
   }
 
-  /** Makes it the server's dataset. */
+  /** Makes the staged dataset the server's dataset. */
   install(): void {
     const { server, persistence } = this.context;
     expectGrowth(0);
@@ -46,7 +49,7 @@ export class DatasetAside {
     server.keyspace.loadedFields = this.built.loadedFields;
   }
 
-  /** Gives the memory of an incomplete dataset back. */
+  /** Frees the memory of an incomplete dataset. */
   discard(): void {
     expectGrowth(0);
     for (const { table } of this.built.databases) this.context.server.keyspace.discard(table);

@@ -16,7 +16,7 @@ import { BATCH_MS } from '../group/times.js';
 import type { StreamBarriers } from '../stream-barriers.js';
 import { isRecord, SESSION_RECORD_PREFIX } from '../stream-records.js';
 
-/** A longer piece of the stream is a batch already. */
+/** A longer chunk of the stream is a batch already, and is not deferred. */
 const LONGEST_CHUNK_BYTES = 8 * 1024;
 /** With longer pauses between writes a batch would not repay its timer. */
 const LONGEST_PAUSE_MS = BATCH_MS / 4;
@@ -36,8 +36,8 @@ export class DeferredWrites {
   ) {}
 
   /**
-   * Logs the whole units of short writes with which a chunk begins. Returns their length.
-   * @param offset that of the stream before the chunk
+   * Logs the complete units of short writes with which a chunk begins. Returns their length.
+   * @param offset the stream's offset before the chunk
    */
   take(chunk: Buffer, offset: number): number {
     const { server } = this.client;
@@ -55,12 +55,12 @@ export class DeferredWrites {
     return length;
   }
 
-  /** No further chunk may be taken before {@link execute}. */
+  /** Whether the batch is full, so that no further chunk may be accepted before {@link execute}. */
   get isFull(): boolean {
     return this.length >= this.client.server.knobs.streamBatchBytes;
   }
 
-  /** A command that fails does not end the batch, because the later ones are in the log too. */
+  /** Executes the deferred writes. A command that fails does not end the batch, because the later ones are in the AOF too. */
   readonly execute = (): void => {
     const { client, request, bytes, length } = this;
     if (length === 0) return;
@@ -125,7 +125,10 @@ export class DeferredWrites {
   }
 }
 
-/** Backpressure and the detection of busy servers rely on slow commands being acknowledged only after their execution. */
+/**
+ * Whether a write may be deferred. Slow commands may not, because backpressure and the detection of busy servers rely on their being
+ * acknowledged only after their execution.
+ */
 function isShortWrite({ isWrite, isTimedInRuns, runsAtOnce, findLongArgument }: Command): boolean {
   return isWrite && isTimedInRuns && runsAtOnce && findLongArgument === null;
 }

@@ -29,13 +29,13 @@ const BLOCK_BYTES = 256 * 1024;
 
 export class DiskLoad implements SnapshotLoad {
   readonly pace: Progress;
-  /** Null if it could not be created. */
+  /** The temporary file; null if it could not be created. */
   private readonly file: TemporaryFile | null = null;
   private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
   private readonly reading: Pick<SnapshotCheck, 'reader' | 'keysLoaded' | 'keysAnnounced'>;
   private readonly aside: DatasetAside | null;
   private state: 'receiving' | 'loading' | 'over' = 'receiving';
-  /** The bytes for the next write, and the blocks of finished ones. */
+  /** The block that is being filled for the next write. `spareBlocks` has those of finished writes. */
   private block: Buffer = Buffer.allocUnsafeSlow(BLOCK_BYTES);
   private filledBytes = 0;
   private readonly spareBlocks: Buffer[] = [];
@@ -176,7 +176,7 @@ export class DiskLoad implements SnapshotLoad {
     else this.keep(file);
     announceDataset(this.context);
     const { version, offset } = this.reading.reader;
-    // In a log any bytes after the end of the snapshot would be read as commands.
+    // In an AOF any bytes after the end of the snapshot would be read as commands.
     const received = appendonly && offset === this.receivedBytes ? { file, facts, version } : undefined;
     this.listener.onLoaded({ streamDatabase: facts.streamDatabase, term: facts.replication?.term, received });
     file.discard();

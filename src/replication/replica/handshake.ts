@@ -1,6 +1,6 @@
 /**
- * The replica's side of the handshake before the stream begins. Pure: takes the master's lines and returns the next step,
- * which the link carries out.
+ * The replica's side of the handshake before the stream begins. Pure: it receives the master's lines and returns the next step, which the
+ * link carries out.
  */
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
@@ -20,22 +20,22 @@ export interface HandshakeOptions {
   readonly listeningPort: number;
   /** `replica-announce-ip`, null when unset. */
   readonly announcedAddress: string | null;
-  /** The present history and the last applied offset; null asks for a full resynchronisation. */
+  /** The current history and the last applied offset; null requests a full resynchronisation. */
   readonly resumeFrom: { readonly replid: ReplicationId; readonly offset: Offset } | null;
   /** This server as a member of a durable group; null without durable mode. */
   readonly group: GroupIntroduction | null;
-  /** Asks about the master's dataset; null without a reason to refuse it. */
+  /** Checks the master's dataset before PSYNC; null if the replica has no reason to refuse a master. */
   readonly check: MasterCheck | null;
   readonly history?: HistoryQuestion | null;
-  /** In a cluster: judges the node id of the server that answers. */
+  /** In a cluster: classifies the node id of the server that responds. */
   readonly judgeNode?: (id: string) => MasterIdentity;
   /** This node's own id. Behind NAT its master cannot recognise it by its address. */
   readonly nodeId?: () => string;
-  /** FAILOVER: asks the new master to promote itself first. */
+  /** FAILOVER: tells the new master to promote itself first. */
   readonly failover: boolean;
-  /** The other server is a replica that has lost the same master. It must confirm that its dataset has reached this place. */
+  /** Set if the other server is a replica that has lost the same master. It must confirm that its dataset has reached this position. */
   readonly catchUp?: { readonly term: string; readonly offset: number };
-  /** The replica can take the stream beside a snapshot (interleaving.ts). */
+  /** The replica can receive the stream interleaved with a snapshot (interleaving.ts). */
   readonly takesInterleaved?: boolean;
 }
 
@@ -53,19 +53,22 @@ export interface GroupIntroduction {
   readonly refusal: (reply: string | null) => string | null;
 }
 
-/** How a replica finds out whether its master has its data (last-copy/). */
+/** How a replica finds out whether its master has its data (see the data-loss guard). */
 export interface MasterCheck {
   readonly question: string;
-  /** Returns the reason against this master, or null. @param report null if the master tells nothing */
+  /**
+   * Returns the reason against this master, or null.
+   * @param report null if the master reports nothing
+   */
   readonly refusal: (report: MasterReport | null) => string | null;
-  /** Asked when the master has passed all other checks. Returns true if this attempt is to end. */
+  /** Called when the master has passed all other checks. Returns true if this attempt is to end. */
   readonly postponesSync: () => boolean;
 }
 
-/** How a member of a durable group finds out whether it must go back before PSYNC (rewind/). */
+/** How a member of a durable group finds out whether it must rewind before PSYNC (rewind/). */
 export interface HistoryQuestion {
   readonly memberId: string;
-  /** Takes the reply of a master that has passed all other checks. Returns true if this attempt is to end. */
+  /** Handles the reply of a master that has passed all other checks. Returns true if this attempt is to end. */
   readonly postponesSync: (reply: string) => boolean;
 }
 
@@ -120,11 +123,11 @@ type Expected =
   | 'catch-up'
   | 'psync';
 
-/** The beginning of a master's reply to REPLCONF GROUP-MEMBER. */
+/** The prefix of a master's reply to REPLCONF GROUP-MEMBER. */
 const GROUP_REPLY = '+GROUP ';
-/** The same for REPLCONF DATASET-ORIGIN. */
+/** The prefix of a master's reply to REPLCONF DATASET-ORIGIN. */
 const ORIGIN_REPLY = '+ORIGIN ';
-/** The same for REPLCONF NODE-ID. */
+/** The prefix of a master's reply to REPLCONF NODE-ID. */
 const NODE_REPLY = '+NODE ';
 const MAX_INFO_BYTES = 1024 * 1024;
 const OTHER_NODE = 'Not following this master: another node has its address now';
@@ -132,10 +135,10 @@ const OTHER_NODE = 'Not following this master: another node has its address now'
 export class Handshake {
   /** The replies that have not arrived yet, in order. */
   private expected: Expected[] = ['pong'];
-  /** `untold`: the master does not know REPLCONF NODE-ID. */
+  /** Which server has responded. `untold`: it does not know REPLCONF NODE-ID. */
   private identity: MasterIdentity | 'untold' = 'master';
   private historyReply = '';
-  /** The master has no report of its dataset, as a stock one. */
+  /** The master has sent no report of its dataset, as a stock one does not, so INFO is needed. */
   private needsInfo = false;
   /** The reply to INFO while it arrives. */
   private info: { text: string; leftBytes: number } | null = null;
@@ -146,8 +149,8 @@ export class Handshake {
   ) {}
 
   /**
-   * The first command, for a new connection. A master that does not lead its durable group refuses PING, so a member of one
-   * begins with its introduction. A member of `vedette serve` leaves no NOAUTH in its master's counts.
+   * The first command, for a new connection. A master that does not lead its durable group rejects PING, so a member of one begins with its
+   * introduction. A `vedette serve` member skips PING too, so that it causes no NOAUTH in its master's error statistics.
    */
   start(): HandshakeStep {
     const { group, catchUp, user } = this.options;
@@ -226,7 +229,7 @@ export class Handshake {
     if (announcedAddress !== null) add('ip-address', ['REPLCONF', 'ip-address', announcedAddress]);
     const capabilities =
       this.options.takesInterleaved === true ? [...CAPABILITIES, INTERLEAVING_CAPABILITY] : CAPABILITIES;
-    // Redis takes the capabilities before it refuses the version.
+    // Redis accepts the capabilities before it rejects the version.
     add('capa', ['REPLCONF', ...capabilities.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
     if (this.options.judgeNode !== undefined)
       add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
@@ -237,7 +240,7 @@ export class Handshake {
     return { kind: 'send', commands };
   }
 
-  /** A stranger is refused only before PSYNC. The replies up to there may show that it is the master without its data. */
+  /** An unknown node is refused only just before PSYNC. The replies up to there may show that it is the master without its data. */
   private receiveNodeId(id: string | null): HandshakeStep {
     this.identity = id === null ? 'untold' : (this.options.judgeNode?.(id) ?? 'master');
     return this.identity === 'other-member' ? this.giveUp(OTHER_NODE) : this.proceed();

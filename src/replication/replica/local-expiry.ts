@@ -8,9 +8,9 @@ import { BytesMap } from '../../base/resp/bytes-map.js';
 import type { Server } from '../../engine/server/server.js';
 import { earliestFieldMs, expireEarliest, hasExpiringFields } from '../../data/value-types/hash/expiry.js';
 
-/** The most keys and fields that are checked per database and tick, so that a tick is short. */
+/** The maximum number of keys and fields that are checked per database and tick, so that a tick is short. */
 const CHECKS_PER_TICK = 5000;
-/** A deleted key is forgotten after this time at the latest. */
+/** Each recorded key is checked at least this often, so a deleted one is forgotten after this time at the latest. */
 const LONGEST_WAIT_MS = 60_000;
 
 /** The recorded keys of a database, each with the time of its next check. */

@@ -1,10 +1,10 @@
 /**
- * A replica's link to its master: connects, performs the handshake, receives the snapshot if one is needed, then the
- * stream. After a failure it connects again, unless the replica has stopped at a command.
+ * A replica's link to its master: connects, performs the handshake, receives the snapshot if one is needed, then the stream. After a
+ * failure it connects again, unless the replica has stopped at a command.
  *
- * A link exists from REPLICAOF until the next change of role. It owns the connection and the timers. handshake.ts decides
- * about the handshake, snapshot-transfer.ts receives the snapshot, and the owner keeps replication ids and offsets. No
- * bytes from a master can end the process, or damage the old dataset before the new one is complete.
+ * A link exists from REPLICAOF until the next change of role. It owns the connection and the timers. handshake.ts decides about the
+ * handshake, snapshot-transfer.ts receives the snapshot, and the owner keeps replication ids and offsets. No bytes from a master can crash
+ * the process, or corrupt the old dataset before the new one is complete.
  */
 import type { CatchUpSource } from '../../failover/durable/steps.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
@@ -33,7 +33,10 @@ import type { SpoolDisk } from './stream-spool.js';
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
 const LINE_LIMIT_BYTES = 64 * 1024;
 const LF = 10;
-/** A master sends at least a newline each second before a snapshot. A large value may interrupt the snapshot for longer. */
+/**
+ * The silence after which a handshake or a transfer is considered dead. A master sends at least a newline each second before a snapshot,
+ * and a large value may interrupt the snapshot for longer.
+ */
 const DEAD_HANDSHAKE_MS = 2000;
 const DEAD_TRANSFER_MS = 10_000;
 const DEAD_TLS_HANDSHAKE_MS = 8000;
@@ -73,15 +76,15 @@ export interface LinkProblem {
 }
 
 export class MasterLink {
-  /** The stream has worked, and now the master's port refuses connections. A dying process may still accept one, and then ends it. */
+  /** The stream has worked, and now the master's port refuses connections. A dying process may still accept one, and then closes it. */
   isRefused = false;
   private state: LinkState = { kind: 'waiting', timer: null };
   private readonly attempts: Attempts;
-  /** The next snapshot is requested without the stream beside it, which needs no spool on disk. */
+  /** The spool has failed, so the next snapshot is requested without the interleaved stream, which needs no spool on disk. */
   private hasSpoolFailed = false;
   private lastProblem: LinkProblem | null = null;
   private readonly acknowledger = new Acknowledger();
-  /** Whom the present attempt asks instead of the master, and whom the next one will. */
+  /** The replica to which the current attempt connects instead of the master, and the one for the next attempt. */
   private detour: CatchUpSource | null = null;
   private nextDetour: CatchUpSource | null = null;
   private lastIoMs: number;
@@ -129,7 +132,7 @@ export class MasterLink {
     return this.state.kind === 'transfer' ? this.state.transfer.progress : null;
   }
 
-  /** Null when the stream has been up since the last problem. */
+  /** Why the replica cannot follow its master; null when the stream has been up since the last error. */
   get problem(): LinkProblem | null {
     return this.lastProblem;
   }
@@ -139,7 +142,10 @@ export class MasterLink {
     return this.lastIoMs;
   }
 
-  /** When bytes of the master's stream or snapshot last arrived; -Infinity if none have. A catch-up is no sign of a master. */
+  /**
+   * When bytes of the master's stream or snapshot last arrived; -Infinity if none have. Bytes of a catch-up from another replica do not
+   * count.
+   */
   get lastStreamMs(): number {
     const { kind } = this.state;
     const isReceiving = (kind === 'connected' || kind === 'transfer') && !this.isCatchingUp;
@@ -157,7 +163,7 @@ export class MasterLink {
     this.connect();
   }
 
-  /** Closes the link finally, without a call to the owner. */
+  /** Closes the link for good, without a call to the owner. */
   close(): void {
     const { state } = this;
     this.state = { kind: 'closed' };
@@ -170,8 +176,8 @@ export class MasterLink {
   }
 
   /**
-   * Synchronises with another replica, and then returns to the master (failover/durable/catch-up.ts). It acknowledges nothing there,
-   * so it breaks no promise.
+   * Synchronises with another replica, and then returns to the master (failover/durable/catch-up.ts). It acknowledges nothing there, so it
+   * breaks no election promise.
    */
   catchUp(source: CatchUpSource): void {
     if (this.isCatchingUp || this.stateName === 'sync' || this.lastProblem !== null) return;
@@ -192,7 +198,7 @@ export class MasterLink {
     this.leave(state);
   }
 
-  /** The master is known to run. An attempt that has gone silent began at its former process or address. */
+  /** Drops a silent connection attempt when the master is known to run. That attempt was made to its former process or address. */
   dropSilentAttempt(): void {
     if (this.isDead) this.disconnect('The master runs, but this connection to it is silent.');
   }
@@ -208,14 +214,14 @@ export class MasterLink {
     });
   }
 
-  /** The master has called from its side, so it runs. */
+  /** The master has connected to this server, so it is running. */
   onMasterAlive(): void {
     this.dropSilentAttempt();
-    // The wait after a problem goes on.
+    // The backoff after a link error is not shortened.
     if (this.lastProblem === null) this.retryNow();
   }
 
-  /** The master may be about to accept this replica, so the quick attempts begin again. */
+  /** The master may be about to accept this replica, so the quick retries start again. */
   hurry(): void {
     const { state } = this;
     if (state.kind !== 'waiting' || this.lastProblem !== null || this.attempts.areQuick) return;
@@ -240,14 +246,14 @@ export class MasterLink {
     this.acknowledger.send(state.connection, state.applier, this.owner.member, diskOffset, countsInMemory);
   }
 
-  /** The replica has applied more than it has told the master. */
+  /** The replica has applied more than it has acknowledged to the master. */
   get hasAppliedMore(): boolean {
     const { state } = this;
     return state.kind === 'connected' && state.acknowledges && this.acknowledger.lags(state.applier);
   }
 
   /**
-   * The replica has applied or made durable more than it has told the master.
+   * The replica has applied or made durable more than it has acknowledged to the master.
    * @param mayAwaitSync an fsync is running, and its acknowledgement can include the progress that is not urgent
    */
   hasProgressed(diskOffset: Offset | null, mayAwaitSync: boolean): boolean {
@@ -289,7 +295,7 @@ export class MasterLink {
     if (this.state.kind === 'connected' && this.state.applier === applier) this.disconnect(null);
   }
 
-  /** Only the stream of an idle master may be silent for so long. */
+  /** Whether a handshake or transfer has been silent for too long. Only the stream of an idle master may be silent for so long. */
   private get isDead(): boolean {
     const { state } = this;
     const silentMs = this.server.steadyClock.nowMs() - this.lastIoMs;
@@ -302,7 +308,7 @@ export class MasterLink {
 
   private connect(): void {
     const { server } = this;
-    // The end of that work calls `retryNow`.
+    // The end of the rewind or the save calls `retryNow`.
     if (this.owner.rewind.holdsLink || this.owner.isSavingDataset) return;
     this.lastIoMs = server.steadyClock.nowMs();
     this.detour = this.nextDetour;
@@ -464,7 +470,7 @@ export class MasterLink {
     this.state = { kind: 'transfer', transfer };
   }
 
-  /** A load that has begun goes on, because the old dataset is gone. */
+  /** Handles a failed spool. A load that has begun goes on, because the old dataset is gone. */
   private giveUpSpool(transfer: SnapshotTransfer, error: unknown): void {
     const reason = `Can't keep the stream of the MASTER on disk during the synchronization: ${systemErrorText(error)}`;
     this.hasSpoolFailed = true;
@@ -501,7 +507,7 @@ export class MasterLink {
     });
   }
 
-  /** The stream is up. The replica acknowledges at once, because the master may wait for that before it sends the stream. */
+  /** The stream is up. The replica acknowledges immediately, because the master may wait for that before it sends the stream. */
   private startStream(
     connection: Connection,
     applier: StreamApplier,
@@ -531,14 +537,14 @@ export class MasterLink {
       mayDefer: () => this.isUp && this.owner.member.hasDurableMaster && !isObserved(this.server),
       onYield: () => {
         this.lastIoMs = this.server.steadyClock.nowMs();
-        // A spool takes the stream meanwhile, and has its own limit.
+        // While a spool is draining it buffers the stream, and has its own limit.
         if (state.draining === null) state.connection.pause();
       },
       onCaughtUp: () => (state.draining === null ? state.connection.resume() : state.draining.spool.wake()),
     };
   }
 
-  /** Logs the reason, closes the connection, and connects again at once or after a delay. */
+  /** Logs the reason, closes the connection, and connects again immediately or after a backoff. */
   private disconnect(reason: string | null): void {
     const { state } = this;
     if (state.kind === 'closed' || state.kind === 'waiting') return;
@@ -551,7 +557,7 @@ export class MasterLink {
     this.leave(state);
     if (this.state.kind !== 'waiting') return;
     this.owner.rewind.onAttemptFailed();
-    // After a problem any transfer that fails counts as refused, because a master may end one that this replica could not load.
+    // After a link error any failed transfer counts as refused, because a master may abort one that this replica could not load.
     const isRefusal = state.kind === 'transfer' && this.lastProblem !== null;
     const delayMs = state.kind === 'connected' ? 0 : this.attempts.noteFailure(isRefusal);
     if (delayMs === 0) {

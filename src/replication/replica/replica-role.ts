@@ -43,7 +43,7 @@ export interface ReplicaOffsets {
 /** INFO shows offset 1 while the stream cannot be resumed. */
 const NEVER_SYNCHRONISED = 1 as Offset;
 
-/** The parts of replication that a replica's role uses. */
+/** The components of replication that a replica's role uses. */
 export interface ReplicaRoleContext {
   readonly server: Server;
   readonly history: History;
@@ -54,7 +54,7 @@ export interface ReplicaRoleContext {
   readonly lastCopy: LastCopyGuard;
   /** The stored term of the master that has introduced itself last, if it is in a durable group. */
   readonly masterTerm: () => string | undefined;
-  /** This server was the master until FAILOVER, and asks its new master to promote itself. */
+  /** This server was the master until FAILOVER, and tells its new master to promote itself. */
   readonly isHandingOver: () => boolean;
   /** Called when the master has replied to PSYNC. Returns false when this server is a master again. */
   readonly onAnswered: (accepted: boolean) => boolean;
@@ -136,7 +136,7 @@ export class ReplicaRole implements LinkOwner {
     this.link.acknowledge(this.context.localDiskOffset(), this.context.countsInMemory());
   }
 
-  /** The same, if the replica has applied or made durable more than it has said. */
+  /** Sends the applied offset to the master if the replica has applied or made durable more than it has acknowledged. */
   acknowledgeProgress(mayAwaitSync: boolean): void {
     if (this.link.isUp && this.link.hasProgressed(this.context.localDiskOffset(), mayAwaitSync))
       this.acknowledge();
@@ -149,8 +149,8 @@ export class ReplicaRole implements LinkOwner {
   }
 
   /**
-   * An operator has ordered this replica again to follow its master. After a problem it asks for a snapshot at once, which
-   * also leads past a command that has failed. Returns false, and does nothing, without a problem.
+   * An operator has repeated REPLICAOF for the current master. After a link error the replica requests a snapshot immediately, which also
+   * leads past a command that has failed. Returns false, and does nothing, without such an error.
    */
   synchroniseAgain(): boolean {
     const { link } = this;
@@ -309,7 +309,7 @@ export class ReplicaRole implements LinkOwner {
     if (isPartial) onPartlyApplied();
   }
 
-  /** `propagation-error-behavior`: ends the process, because the dataset may differ from that of the master. */
+  /** `propagation-error-behavior`: exits the process, because the dataset may differ from that of the master. */
   private panicIfWanted(commandName: string): void {
     const { config, log, platform } = this.context.server;
     const behavior = config.values['propagation-error-behavior'];

@@ -12,15 +12,15 @@ export interface SnapshotLoadResult {
   readonly streamDatabase: number;
   /** The term of a durable group at that offset, if the master has stored it. */
   readonly term?: string;
-  /** The file of the snapshot, if the append-only log may take it. */
+  /** The file of the snapshot, if the AOF may adopt it as its base. */
   readonly received?: ReceivedSnapshot;
 }
 
 /** Loads one snapshot. After `abandon` the listener is not called any more. */
 export interface SnapshotLoad {
-  /** It counts keys, because most masters do not know the length of a snapshot in advance. */
+  /** The progress of the load. It counts keys, because most masters do not know the length of a snapshot in advance. */
   readonly pace: Progress;
-  /** Takes a piece of the snapshot. The buffer may be reused when this method returns. */
+  /** Consumes a piece of the snapshot. The buffer may be reused when this method returns. */
   push(bytes: Buffer): void;
   /** All bytes were pushed: makes the snapshot the dataset. */
   finish(): void;
@@ -33,7 +33,7 @@ export interface SnapshotLoadListener {
   onLoaded(result: SnapshotLoadResult): void;
   /** The snapshot could not be stored or read. */
   onFailed(reason: string): void;
-  /** The snapshot is damaged, or has something that this server cannot hold. */
+  /** The snapshot is corrupt, or has something that this server cannot hold. */
   onRefused(reason: string): void;
   /** Pauses or resumes reading from the master, because the load is slower than the network. */
   onBackpressure(paused: boolean): void;

@@ -17,7 +17,7 @@ export interface TransferProgress {
   /** 0 when the master did not send the length. */
   readonly totalBytes: number;
   readonly receivedBytes: number;
-  /** Undefined until the snapshot begins. */
+  /** The progress of the load in keys; undefined until the snapshot begins. */
   readonly pace?: SnapshotLoad['pace'];
 }
 
@@ -34,7 +34,7 @@ export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadL
   /** The connection has ended during the load. */
   isConnectionLost = false;
   readonly spool: StreamSpool;
-  /** Null if the stream comes only after the payload. */
+  /** Separates the snapshot from the interleaved stream; null if the stream comes only after the payload. */
   private readonly splitter: ChannelSplitter | null;
   private readonly framing = new PayloadFraming(this);
   private load: SnapshotLoad | null = null;
@@ -63,7 +63,7 @@ export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadL
     return { totalBytes: frame?.kind === 'length' ? frame.bytes : 0, receivedBytes, pace: this.load?.pace };
   }
 
-  /** Takes bytes from the master. The chunk may be reused when this method returns. */
+  /** Consumes bytes from the master. The chunk may be reused when this method returns. */
   receive(chunk: Buffer): void {
     if (this.isLoading) this.spool.push(chunk);
     else (this.splitter ?? this.framing).push(chunk);
@@ -135,7 +135,7 @@ export class SnapshotTransfer implements ChannelSink, PayloadSink, SnapshotLoadL
     this.isLoading = true;
     this.spool.push(rest);
     if (this.isOver) return;
-    // Any other master keeps the stream itself until the replica has loaded the snapshot.
+    // A master that does not interleave buffers the stream itself until the replica has loaded the snapshot, so stop reading.
     this.isLoadBehind = !this.isInterleaved;
     this.applyBackpressure();
     this.load?.finish();

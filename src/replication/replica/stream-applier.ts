@@ -37,15 +37,18 @@ export interface StreamOwner extends ReplayOwner {
   onProtocolError(text: string): void;
 }
 
-/** Lets a stream be applied in slices, so that the replica acknowledges its progress and answers others between them. */
+/** Lets a stream be applied in slices, so that the replica acknowledges its progress and serves others between them. */
 export interface StreamPacer {
-  /** Unapplied bytes are dropped with their link. That is safe only if the master waits for acknowledgements. */
+  /**
+   * Whether the applier may yield. Unapplied bytes are dropped with their link, which is safe only if the master waits for
+   * acknowledgements.
+   */
   mayYield(): boolean;
   /** Short writes may be executed after their acknowledgement. */
   mayDefer(): boolean;
   /** The rest of the received bytes waits for the next turn. */
   onYield(): void;
-  /** That rest has been applied, or waits for something else. */
+  /** The bytes left at the last yield have been applied, or wait for something else. */
   onCaughtUp(): void;
 }
 
@@ -100,7 +103,7 @@ export class StreamApplier {
     return this.applied;
   }
 
-  /** The same without a script that is suspended, because that may still fail. */
+  /** The applied offset without a script that is suspended, because that may still fail. */
   get offsetToAcknowledge(): Offset {
     return this.beforeSuspended ?? this.applied;
   }
@@ -128,7 +131,7 @@ export class StreamApplier {
     return this.received > this.applied && !this.isWaiting;
   }
 
-  /** Takes a piece of the stream. The chunk may be reused when this method returns. */
+  /** Consumes a piece of the stream. The chunk may be reused when this method returns. */
   feed(chunk: Buffer): void {
     if (this.closed) return;
     this.server.beginTurn();
@@ -138,7 +141,7 @@ export class StreamApplier {
     else if (this.deferred.isFull) this.deferred.execute();
   }
 
-  /** Returns the number of bytes that were logged without their execution. */
+  /** Defers short writes (deferred-writes.ts). Returns the number of bytes that were logged without being executed. */
   private defer(chunk: Buffer): number {
     const { server, client } = this;
     const isIdle = this.received === this.applied && !this.isWaiting && server.propagation.isEmpty;
@@ -193,8 +196,8 @@ export class StreamApplier {
   }
 
   /**
-   * Must be called when the link to the master has ended. Commands that wait for a large value to be read are applied at
-   * once. The master may have acknowledged them to its clients, and if this server is promoted they are not sent again.
+   * Must be called when the link to the master has ended. Commands that wait for a large value to be read are applied immediately. The
+   * master may have acknowledged them to its clients, and if this server is promoted they are not sent again.
    */
   finish(): void {
     const { server, client } = this;
@@ -259,7 +262,7 @@ export class StreamApplier {
     }
   }
 
-  /** Returns false if the stream must go on in this turn. */
+  /** Yields to the event loop until the next turn. Returns false if the stream must go on in this turn. */
   private yieldTurn(): boolean {
     const { pacer, server } = this;
     if (pacer?.mayYield() !== true || server.suspension.isActive) return false;
@@ -275,7 +278,7 @@ export class StreamApplier {
     return true;
   }
 
-  /** Tells the owner of a failure, when the bytes before it have been passed on. */
+  /** Notifies the owner of a failed command, once the bytes before it have been forwarded. */
   private stopIfFailed(): void {
     const { watch, server } = this;
     if (watch.failure === null || this.closed || server.suspension.isActive) return;
@@ -284,7 +287,7 @@ export class StreamApplier {
     this.owner.onStopped(watch.failure, watch.hasChangedData || this.beforeSuspended !== null);
   }
 
-  /** The offset has passed the command that has failed, so the dataset belongs to no offset. */
+  /** Stops after a failed deferred write. The offset has already passed that command, so the dataset belongs to no offset. */
   private stopIfBatchFailed(): void {
     if (this.watch.failure !== null) this.owner.onStopped(this.watch.failure, true);
   }

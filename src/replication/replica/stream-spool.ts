@@ -1,8 +1,8 @@
 /**
- * Keeps the bytes of the stream that a replica cannot apply yet: those that arrive while it receives and loads a snapshot, and
- * while it catches up afterwards. A few megabytes stay in memory. The others wait in temporary files, which are never synced,
- * because a restart drops them. They are written at once, as the log is: in the background one write would end in each turn of
- * the event loop, which is too few during a load.
+ * Buffers the bytes of the stream that a replica cannot apply yet: those that arrive while it receives and loads a snapshot, and while it
+ * catches up afterwards. A few megabytes stay in memory. The others wait in temporary files, which are never synced, because a restart
+ * drops them. The files are written synchronously, as the AOF is: in the background only one write would complete in each turn of the event
+ * loop, which is too few during a load.
  */
 import type { TemporaryFile } from '../../engine/persistence/temporary-files.js';
 import { knobsOf, type Knobs } from '../../base/platform/knobs.js';
@@ -24,11 +24,11 @@ export interface SpoolListener {
 }
 
 export interface SpoolReader {
-  /** The reader would only keep further bytes in memory. */
+  /** Whether the reader is busy, and would only keep further bytes in memory. */
   isBusy(): boolean;
   /** The buffer is valid only during the call. */
   onBytes(bytes: Buffer): void;
-  /** All bytes have been given, and the spool is closed. */
+  /** All bytes have been delivered, and the spool is closed. */
   onEmpty(): void;
 }
 
@@ -55,7 +55,7 @@ class SpoolFile {
 export class StreamSpool {
   /** The owner should stop reading from the master. */
   isBehind = false;
-  /** The oldest bytes come first. The newest ones are in {@link filling}. */
+  /** The spooled pieces, the oldest first. The newest bytes are in {@link filling}. */
   private readonly pieces: (Buffer | SpoolFile)[] = [];
   private filling: Buffer | null = null;
   private filledBytes = 0;
@@ -87,7 +87,7 @@ export class StreamSpool {
     this.updateBackpressure();
   }
 
-  /** Gives all bytes to the reader, also those that are pushed meanwhile. It begins at once. */
+  /** Delivers all bytes to the reader, also those that are pushed meanwhile. Starts immediately. */
   drain(reader: SpoolReader): void {
     if (this.isClosed) return reader.onEmpty();
     this.mostBytes = 2 * this.sizeBytes + this.knobs.spoolGrowthBytes;

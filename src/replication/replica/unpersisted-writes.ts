@@ -1,6 +1,6 @@
 /**
- * Decides whether a replica applies its master's writes while it cannot write to its own disk. It would acknowledge writes
- * that a restart loses, so the process ends. With `replica-ignore-disk-write-errors` it applies them and logs a warning.
+ * Decides whether a replica applies its master's writes while it cannot write to its own disk. It would acknowledge writes that a restart
+ * loses, so the process exits. With `replica-ignore-disk-write-errors` it applies them and logs a warning.
  */
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';

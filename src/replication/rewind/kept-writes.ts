@@ -1,8 +1,8 @@
 /**
- * Keeps the writes that a rewind cuts off in a file, because it may be their last copy.
+ * Saves the writes that a rewind truncates to a file, because it may be their last copy.
  *
- * Most failovers under load leave unacknowledged writes, so those files have a bounded retention. A file with acknowledged writes is
- * the result of an incident, and stays until the operator deletes it.
+ * Most failovers under load leave unacknowledged writes, so those files have a bounded retention. A file with acknowledged writes is the
+ * result of an incident, and stays until the operator deletes it.
  */
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
@@ -16,13 +16,13 @@ const ROUTINE_FILE = /^rewound-writes-(\d+)-\d+\.aof$/;
 
 export interface DroppedWrites {
   readonly tail: LogTail;
-  /** The last position before them. */
+  /** The last position before the dropped writes. */
   readonly after: Mark;
-  /** The mark that follows the first of them; null if the log ends before it. */
+  /** The position mark that follows the first dropped write; null if the AOF ends before it. */
   readonly first: Mark | null;
 }
 
-/** @param done gets the reason why the log must not be cut, or null */
+/** @param done gets the reason why the AOF must not be truncated, or null */
 export function keepWrites(
   server: Server,
   { directory, watermark }: Aof,

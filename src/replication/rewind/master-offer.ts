@@ -1,4 +1,4 @@
-/** The master's side of going back: its reply to REPLCONF HISTORY (failover/durable/history-offer.ts). */
+/** The master's side of a rewind: its reply to REPLCONF HISTORY (failover/durable/history-offer.ts). */
 import { HistoryOffer } from '../../failover/durable/history-offer.js';
 import { RESPONSE_MS, STALL_MS } from '../../failover/durable/times.js';
 import { LOADING } from '../../engine/persistence/loading.js';
@@ -19,7 +19,7 @@ export function offerHistory(
   const { record, committed, start } = leader;
   const ageMs = server.platform.clock.monotonicMs() - start.atMs;
   const isConfirmed = acknowledged.hasReached(start.offset + 1);
-  // The other copy may have synced the writes that it drops, so this log gets the time for its next fsync.
+  // The rewinding server may have synced the writes that it drops, so this master's AOF gets the time for its next fsync first.
   const isSpare = isConfirmed && ((aof.syncedOffset ?? Infinity) >= start.offset || ageMs >= STALL_MS);
   const expectsOthers =
     isConfirmed || group.awaitsWitness || group.connectedMembers >= record.acknowledgements;

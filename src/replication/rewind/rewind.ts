@@ -1,8 +1,10 @@
 /**
- * Takes a running replica of a durable group back to the last mark that its log shares with the master: it searches the log, cuts it, and
- * loads it again if data have changed since that mark. The link to the master rests meanwhile, and then resumes from there.
+ * Rewinds a running replica of a durable group to the last position mark that its AOF shares with the master: it searches the AOF,
+ * truncates it, and loads it again if data have changed since that mark. The link to the master is paused meanwhile, and then resumes from
+ * there.
  *
- * From the cut to the end of the load the server tells candidates that it is loading, so none takes it for a copy without their writes.
+ * From the truncation to the end of the load the server reports to candidates that it is loading, so that none mistakes it for a server
+ * without their writes.
  */
 import { HistoryOffer, type Mark } from '../../failover/durable/history-offer.js';
 import type { LoadedDataset } from '../../failover/durable/steps.js';
@@ -17,18 +19,21 @@ export interface RewindContext extends SnapshotLoadContext {
   readonly group: () => DurableGroup;
   /** The dataset stays, and is about to get another position. */
   readonly leavePosition: () => void;
-  /** The dataset is that of the log. @param position null if the log does not end with one */
+  /**
+   * The dataset is now that of the AOF.
+   * @param position null if the AOF does not end with one
+   */
   readonly takePosition: (position: StreamPosition | null) => void;
   /** The link may connect again. */
   readonly onIdle: () => void;
 }
 
-/** `unloaded`: the server has started without its log, and waits for a snapshot. */
+/** The stage of a rewind. `unloaded`: the server has started without loading its AOF, and waits for a snapshot. */
 type Stage = 'idle' | 'searching' | 'cutting' | 'loading' | 'unloaded';
 
 export class Rewind {
   stage: Stage = 'idle';
-  /** Called before the log is cut, and when a start leaves it unloaded. */
+  /** Called before the AOF is truncated, and when a start leaves it unloaded. */
   readonly listeners: (() => void)[] = [];
   /** The last search, and the term of the master for which it was made. */
   private last: { readonly term: string; readonly mustWait: boolean } | null = null;
@@ -40,7 +45,7 @@ export class Rewind {
     return this.stage !== 'idle' && this.stage !== 'unloaded';
   }
 
-  /** The files have more than the server can tell now. */
+  /** Whether the files have more data than the server can report now. */
   get hidesDataset(): boolean {
     return this.stage !== 'idle' && this.stage !== 'searching';
   }
@@ -50,7 +55,10 @@ export class Rewind {
     return this.stage === 'unloaded' ? this.placeAtStart : null;
   }
 
-  /** @param done gets false if the log is not to be loaded */
+  /**
+   * Checks at startup whether the AOF must be rewound before it is loaded.
+   * @param done gets false if the AOF is not to be loaded
+   */
   beforeLoad(done: (loads: boolean) => void): void {
     const { server, persistence } = this.context;
     new StartInquiry(
@@ -74,7 +82,7 @@ export class Rewind {
     persistence.loading.begin(0, false);
   }
 
-  /** The master may be gone, and the group may need the log after all. */
+  /** A connection attempt has failed. The master may be gone, and the group may need the unloaded AOF after all. */
   onAttemptFailed(): void {
     if (this.stage !== 'unloaded') return;
     this.context.server.log.notice("The master's snapshot did not arrive. Loading the AOF.");
@@ -89,7 +97,7 @@ export class Rewind {
     this.context.persistence.loading.end();
   }
 
-  /** The question for a handshake; null if this server could not go back anyway. */
+  /** The history query for a handshake; null if this server could not rewind anyway. */
   question(position: Mark | null): HistoryQuestion | null {
     if (!this.isPossible) return null;
     return {
@@ -101,7 +109,7 @@ export class Rewind {
     };
   }
 
-  /** The log of a writable replica has writes that are in no history. */
+  /** Whether this server can rewind. A writable replica cannot, because its AOF has writes that are in no history. */
   private get isPossible(): boolean {
     const { server, persistence } = this.context;
     const group = this.context.group();
@@ -114,7 +122,10 @@ export class Rewind {
     return this.isPossible && offer.isValidFor(record?.group, promised) && offer.supersedes(history.term);
   }
 
-  /** An earlier claim may still be on disk, and the cut could change its truth. */
+  /**
+   * Whether the rewind may start now. It waits while an earlier durability claim may still be on disk, because the truncation could falsify
+   * that claim.
+   */
   private get isReady(): boolean {
     const { suspension, shutdown } = this.context.server;
     return (
@@ -122,18 +133,18 @@ export class Rewind {
     );
   }
 
-  /** Returns false if only a snapshot helps. */
+  /** Starts a rewind, or waits for one to become possible. Returns false if only a full resynchronization helps. */
   private begin(offer: HistoryOffer): boolean {
     const { server, persistence } = this.context;
     const { aof, loading } = persistence;
     const last = this.last?.term === offer.storedTerm ? this.last : null;
     if (!this.isCalledFor(offer) || last?.mustWait === false) return false;
     if (!this.isReady || (last !== null && offer.fields.isSettling)) return true;
-    // The new base would have the writes that must go.
+    // Postpone an AOF rewrite, because its new base would contain the writes that must be dropped.
     aof.postponeRewrite();
     if (aof.rewrites.isRunning) return true;
     this.stage = 'searching';
-    // No rewrite begins in this state.
+    // No AOF rewrite begins while the server is loading.
     loading.begin(0, true);
     aof.settle((problem) => {
       const { increments } = aof.directory.manifest;
@@ -168,7 +179,7 @@ export class Rewind {
     const resume = (problem: string | null): void => {
       server.beginTurn();
       if (problem !== null) server.log.warning(`The AOF cannot be truncated: ${problem}`);
-      // The log that opens next takes this offset as written.
+      // The AOF that opens next considers this offset as written.
       server.replicationOffset = 0;
       if (changesData) return this.load(point.position, problem === null);
       const finish = (): void => this.finish(point.position, datasetAt(point.position), true);
@@ -196,7 +207,7 @@ export class Rewind {
     persistence.loading.begin(0, false);
   }
 
-  /** @param mark the position that the log must reach for this copy to stay whole */
+  /** @param mark the position that the AOF must reach for this server to stay intact */
   private load(mark: Mark | null, isDurable = true): void {
     const { server, persistence } = this.context;
     const { aof } = persistence;
@@ -218,7 +229,7 @@ export class Rewind {
     const { server, persistence, takePosition, group } = this.context;
     server.beginTurn();
     takePosition(position);
-    // A log that could not be opened begins anew.
+    // An AOF that could not be opened is created anew.
     persistence.aof.resume();
     group().onReloaded(dataset, isIntact);
     this.end();

@@ -1,6 +1,6 @@
 /**
- * Before a member of a durable group loads its log, it asks the others for their master's history. It then cuts a dead end off the log,
- * or leaves a log unloaded that a snapshot will replace. Without an answer, and with any doubt about its files, it loads them as they are.
+ * Before a member of a durable group loads its AOF, it queries its peers for their master's history. It then truncates a diverged tail, or
+ * leaves an AOF unloaded that a snapshot will replace. Without a response, and with any doubt about its files, it loads them as they are.
  */
 import { allMembers, formatAddress, type MemberAddress } from '../../failover/durable/group-record.js';
 import { HistoryOffer } from '../../failover/durable/history-offer.js';
@@ -19,9 +19,12 @@ import { openPeerLink } from '../peer-link.js';
 import { NOT_LEADING } from './master-offer.js';
 import { describeCut, findWayBack, type Cut } from './way-back.js';
 
-/** The group may need this server, so it waits for a master only for about a tenth of the time that a second load would take. */
+/**
+ * The AOF bytes for each millisecond of waiting for a master. The group may need this server, so it waits only about a tenth of the time
+ * that a second load would take.
+ */
 const BYTES_PER_WAITED_MS = 200_000;
-/** A log below this size is loaded twice in less time than a silent member would cost. Only a prompt answer counts then. */
+/** An AOF below this size is loaded twice in less time than a silent member would cost. Only a prompt response is used then. */
 const SMALL_LOG_BYTES = 256 * 1024;
 
 export class StartInquiry {
@@ -50,7 +53,10 @@ export class StartInquiry {
     this.ask(saved);
   }
 
-  /** The claim must have the same truth after the cut, also if the process ends in between. */
+  /**
+   * Persists the durability claim for the truncated AOF. The claim must be just as true after the truncation, also if the process exits in
+   * between.
+   */
   saveClaim(
     saved: PersistentState,
     offer: HistoryOffer,
@@ -69,10 +75,10 @@ export class StartInquiry {
     try {
       const { saved, isFileCopied } = this.file.read();
       this.directory.load();
-      // A copied folder names the servers of its original.
+      // A copied data directory names the servers of its original, which must not be queried.
       return isFileCopied || this.directory.manifest.increments.length === 0 ? null : saved;
     } catch (error) {
-      // The start reads these files again, and reports the problem.
+      // The normal startup reads these files again, and reports the error.
       if (error instanceof GroupFileError || error instanceof ManifestError || isSystemError(error))
         return null;
       throw error;
@@ -134,7 +140,7 @@ export class StartInquiry {
         this.endMs = this.nowMs + STALL_MS;
         return this.askAgain(saved);
       }
-      // An unloaded copy is recovering. That delays no election if the copy does not count.
+      // A server that leaves its AOF unloaded is recovering. That delays no election if it is out of sync anyway.
       const isUseless =
         way.kind === 'unshared' &&
         offer.fields.isAway &&

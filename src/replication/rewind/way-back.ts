@@ -1,4 +1,4 @@
-/** Finds out how a log relates to a master's history, and prepares its cut. A starting server and a running one share this. */
+/** Finds out how an AOF relates to a master's history, and prepares its truncation. A starting server and a running one share this. */
 import type { HistoryOffer } from '../../failover/durable/history-offer.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import { LogSearch, type LogPoint } from '../../engine/persistence/aof/log-search.js';
@@ -14,16 +14,16 @@ export interface Cut {
   readonly tail: LogTail;
   readonly end: LogEnd;
   readonly changesData: boolean;
-  /** The last position of the uncut log, and whether its last write is complete. */
+  /** The last position of the untruncated AOF, and whether its last write is complete. */
   readonly latest: StreamPosition;
   readonly isComplete: boolean;
 }
 
 export type WayBack =
   | Cut
-  /** The log has not left the master's history. */
+  /** The AOF has not diverged from the master's history. */
   | { readonly kind: 'needless' }
-  /** The master is about to allow the cut. */
+  /** The master is about to allow the truncation. */
   | { readonly kind: 'wait' }
   /** The master can continue from no position of the log. */
   | { readonly kind: 'unshared'; readonly reason: string; readonly latest: StreamPosition }
@@ -62,7 +62,7 @@ export function findWayBack(
       else if (isTooEarly) bar('too few other servers have the writes after the last shared mark');
       else done({ kind: 'cut', point, tail, end: search.endAt(point), changesData, latest, isComplete });
     };
-    // A full resynchronization would drop the same writes.
+    // Save the writes even if the rewind turns out to be barred, because a full resynchronization would drop them too.
     if (search.hasLaterWrites)
       keepWrites(server, aof, offer, { tail, after: position, first: search.firstLaterWrite }, finish);
     else finish(null);

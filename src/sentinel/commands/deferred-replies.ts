@@ -23,7 +23,7 @@ interface Queue {
 export class DeferredReplies {
   readonly #queues = new WeakMap<Client, Queue>();
 
-  /** @param begin starts the work and calls back once with the outcome, at once or later */
+  /** @param begin starts the work and calls back once with the outcome, synchronously or later */
   answer<Outcome>(
     client: Client,
     begin: (ready: (outcome: Outcome) => void) => void,

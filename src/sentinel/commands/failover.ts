@@ -1,4 +1,4 @@
-/** The subcommands of failovers: questions of other sentinels, and SENTINEL FAILOVER. */
+/** The subcommands of failovers: queries of other sentinels, and SENTINEL FAILOVER. */
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { OrderedMode } from '../../failover/election-steps.js';
 import { toNodeId } from '../../failover/identity.js';
@@ -63,7 +63,7 @@ function answerQuestion(client: Client, sentinel: Sentinel, replies: DeferredRep
   const subject = readSubject(client, sentinel, args);
   if (subject === null) return;
   const { master, epoch, sender } = subject;
-  // A sentinel that has moved to the former address of a peer asks itself there. Its vote must not count twice.
+  // A sentinel that has moved to the former address of a peer queries itself there. Its vote must not count twice.
   if (master === null || sender === sentinel.myId) {
     writeAnswer(client, { down: false, leader: null, epoch: NO_EPOCH });
     return;
@@ -99,8 +99,8 @@ const MODES: ReadonlyMap<string, OrderedMode> = new Map([
 ]);
 
 /**
- * A master that answers switches over, so that no write is lost. In a durable group that takes the votes of other sentinels.
- * Without them a replica takes over from the master, and no acknowledged write is lost either.
+ * The mode of SENTINEL FAILOVER without an option. A master that responds switches over, so that no write is lost. In a durable group that
+ * needs the votes of other sentinels. Without them a replica takes over from the master, and no acknowledged write is lost either.
  */
 function usualMode(master: MonitoredMaster, hasGuards: boolean): OrderedMode {
   const { settings, peers, leadingTerm, suspected, link } = master;

@@ -1,4 +1,4 @@
-/** SENTINEL CONFIG GET and SET: the settings of the sentinel as a whole. */
+/** SENTINEL CONFIG GET and SET: the sentinel's global settings. */
 import type { ServerConfig } from '../../base/config/server-config.js';
 import { isWord } from '../../base/resp/ascii.js';
 import { matchesGlob } from '../../base/resp/glob.js';

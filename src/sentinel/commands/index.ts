@@ -29,7 +29,7 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
   );
 }
 
-/** A member of `vedette serve` has the same commands, with subcommands of its own. */
+/** Builds a sentinel's commands from its subcommands. A `vedette serve` member has the same commands, with other subcommands. */
 export function commandsAround(
   subcommands: readonly CommandSpec[],
   masterNames: () => readonly string[],

@@ -77,7 +77,7 @@ function writeMasterAddress({ reply }: Client, sentinel: Sentinel, name: string)
   reply.bulkInteger(address.port);
 }
 
-/** @param saveProblem why this sentinel cannot save its state, and so cannot vote; null if it can */
+/** @param saveError why this sentinel cannot save its state, and so cannot vote; null if it can */
 function checkQuorum(
   client: Client,
   sentinel: Sentinel,
@@ -86,7 +86,7 @@ function checkQuorum(
 ): void {
   const outlook = sentinel.failovers.outlook(master);
   const peers = [...master.peers.values()];
-  // One sentinel can answer for two peers, and this one can have the address of a peer.
+  // One sentinel can respond for two peers, and this one can have the address of a peer.
   const voters = peers.filter(({ suspected, process }) => !suspected && process?.id !== sentinel.processId);
   const usable = (saveProblem === null ? 1 : 0) + new Set(voters.map(({ countedId }) => countedId)).size;
   writeQuorumCheck(

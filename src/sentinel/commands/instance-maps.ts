@@ -25,7 +25,7 @@ const STATE_NAMES: Readonly<Record<Leadership['stage'], string>> = {
 };
 const STANDING = 'wait_start';
 
-/** The votes of peers are shown for this many ask periods. */
+/** The votes of peers are shown for this many periods of `ask-period`. */
 const ANSWER_VALIDITY_PERIODS = 5;
 
 export function writeInstance(reply: ReplySink, sentinel: Sentinel, instance: WatchedInstance): void {
@@ -134,7 +134,7 @@ function replicaFields(replica: Replica): Fields {
   ];
 }
 
-/** Only servers that a guard holds back have these. */
+/** The history fields, which only servers that a data-loss guard holds back have. */
 function historyFields({ verdict }: Replica): Fields {
   if (!('reason' in verdict)) return [];
   return [
@@ -143,7 +143,7 @@ function historyFields({ verdict }: Replica): Fields {
   ];
 }
 
-/** Only servers in durable mode have these. */
+/** The durable-group fields, which only servers in durable mode have. */
 function durableFields({ durable }: MonitoredMaster | Replica): Fields {
   if (durable === null) return [];
   return [

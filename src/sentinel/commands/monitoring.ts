@@ -70,7 +70,10 @@ function monitor(client: Client, sentinel: Sentinel, args: string[]): void {
   );
 }
 
-/** Replies with the number of instances at the address. One that runs is found again by its next message. */
+/**
+ * SENTINEL FORGET: replies with the number of instances at the address. An instance that is still running is found again by its next
+ * message.
+ */
 function forget(
   client: Client,
   sentinel: Sentinel,

@@ -90,7 +90,7 @@ export function withMaster(
 }
 
 /**
- * Replies when the outcome is known: at once, or later. The client is blocked until then, so its replies stay in order.
+ * Replies when the outcome is known: immediately, or later. The client is blocked until then, so its replies stay in order.
  * @param begin starts the work and calls back once with the outcome
  */
 export function answerWhenReady<Outcome>(

@@ -1,6 +1,4 @@
-/**
- * Makes the `sentinel ...` lines of a configuration file. Words with special characters are quoted.
- */
+/** Builds the `sentinel ...` lines of a configuration file. Arguments with special characters are quoted. */
 import type { RewriteLine } from '../../base/config/directive.js';
 import type { OptionLines } from '../../base/config/rewriter.js';
 import { asWord } from '../../base/resp/ascii.js';
@@ -88,7 +86,7 @@ function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
   add(RENAMED_COMMANDS.name, RENAMED_COMMANDS.lines(settings));
 }
 
-/** A value as one word of a line. */
+/** Formats a value as one argument of a line, quoted if necessary. */
 function word(value: string | number | bigint): string {
   return asWord(String(value));
 }

@@ -56,8 +56,8 @@ export class ConfigurationStore {
   }
 
   /**
-   * Calls back when the state that a message discloses is on disk: at once if it is already there, else after the
-   * write. `saved` is false if the write failed. A state that could not be written is not tried again until it changes.
+   * Calls back when the state that a message discloses is on disk: immediately if it is already there, else after the write. `saved` is
+   * false if the write failed. A state that could not be written is not tried again until it changes.
    */
   whenOnDisk(disclosure: Disclosure, callback: SaveCallback): void {
     if (disclosure === NOTHING || (this.#saved !== null && holds(this.#saved, disclosure))) {
@@ -71,14 +71,14 @@ export class ConfigurationStore {
     else this.save(callback);
   }
 
-  /** Calls back when all requested writes are done; at once if there are none. */
+  /** Calls back when all requested writes are done; immediately if there are none. */
   whenIdle(callback: () => void): void {
     const latest = this.#next ?? this.#underWay.at(-1)?.callbacks;
     if (latest === undefined) callback();
     else latest.push(callback);
   }
 
-  /** Writes the file at the start, changed or not, so that a failure is logged at once. */
+  /** Writes the file at startup, changed or not, so that a failure is logged immediately. */
   saveAtStart(): void {
     const state = this.currentState();
     this.writer.requireWrite();

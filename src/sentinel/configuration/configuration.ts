@@ -18,7 +18,7 @@ import {
   type MasterSettings,
 } from './master-settings.js';
 
-/** The settings of the sentinel as a whole. An empty string or port 0 means not set. */
+/** The sentinel's global settings. An empty string or port 0 means not set. */
 export interface SentinelOptions {
   announceIp: string;
   announcePort: number;
@@ -257,7 +257,7 @@ class Reader implements SentinelConfiguration {
   }
 }
 
-/** Lines with the state of a master: the numbers of words after the option's name, the master's name included. */
+/** The lines with the state of a master, and the valid numbers of arguments after the option's name, the master's name included. */
 const STATE_LINES: ReadonlyMap<string, readonly number[]> = new Map([
   ['config-epoch', [2]],
   ['leader-epoch', [2]],

@@ -2,7 +2,7 @@
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { isWord } from '../../base/resp/ascii.js';
 
-/** Why a line is refused. configuration.ts adds the place of the line. */
+/** Why a configuration line is rejected. configuration.ts adds the location of the line. */
 export class Refusal extends Error {}
 
 /** Reads an integer; an empty text is 0. Redis Sentinel ignores text behind the digits; here it is an error. */

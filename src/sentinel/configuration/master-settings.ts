@@ -32,7 +32,7 @@ export interface MasterSettings {
 /** Whether the file at a path can be run. */
 export type ExecutableCheck = (path: string) => boolean;
 
-/** Why SENTINEL SET refuses values: one of them is `invalid`, or another error. */
+/** Why SENTINEL SET rejects values: one of them is `invalid`, or another error. */
 export type SetProblem = { readonly invalid: string } | { readonly error: string };
 
 export interface SetContext {
@@ -47,8 +47,8 @@ export interface MasterSetting {
   readonly valueCount: number;
   readonly setDefault: (settings: MasterSettings, periods: Periods) => void;
   /**
-   * Takes the values of a line in the file; null if the setting has no line of its own.
-   * @throws {Refusal} for values that are not valid
+   * Reads the values of a line in the file; null if the setting has no line of its own.
+   * @throws {InvalidLineError} for values that are not valid
    */
   readonly readLine:
     ((settings: MasterSettings, values: readonly string[], isExecutable: ExecutableCheck) => void) | null;
@@ -75,7 +75,7 @@ interface NumberRow {
   readonly key: KeyOf<number>;
   readonly byDefault: (periods: Periods) => number;
   readonly readLine: ((text: string) => number) | null;
-  /** The least value for SENTINEL SET. */
+  /** The minimum value for SENTINEL SET. */
   readonly least: number;
   readonly isShown: boolean;
 }
@@ -218,7 +218,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     byDefault: (periods) => periods.defaultDownAfterMs,
     readLine: readPositiveTime,
     least: 1,
-    // It is among the fields that all instances have.
+    // Not shown here, because it is among the fields that all instances have.
     isShown: false,
   }),
   numberSetting({
@@ -276,7 +276,7 @@ export function findMasterSetting(word: string): MasterSetting | undefined {
 
 /**
  * Applies the options of SENTINEL SET up to the first invalid one, and returns its error or null.
- * @param onSet gets the words that events may show
+ * @param onSet gets the arguments that events may show
  */
 export function applySettings(
   settings: MasterSettings,

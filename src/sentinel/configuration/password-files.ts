@@ -11,7 +11,7 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
 
-/** The number of words in each line. The last one is the path. */
+/** The number of arguments in each kind of line, the directive included. The last one is the path. */
 const WORD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['requirepass-file', 3],
   ['sentinel-pass-file', 3],
@@ -21,7 +21,7 @@ const WORD_COUNTS: ReadonlyMap<string, number> = new Map([
 export class PasswordFiles {
   /** The `sentinel` lines, with the passwords in place of their files. */
   readonly lines: readonly ConfigLine[];
-  /** Null without such a file. */
+  /** The password from `sentinel requirepass-file`; null without such a file. */
   readonly requirepass: string | null = null;
   /** The options whose values are not saved, such as `sentinel auth-pass mymaster`. */
   private readonly unsaved = new Set<string>();

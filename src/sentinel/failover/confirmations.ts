@@ -1,9 +1,9 @@
 /**
- * Asks the other sentinels whether this sentinel's configuration is the latest one, when a replaced master is back and
- * reports the role master. Its correction then need not wait for hellos (corrections.ts), and it takes no writes meanwhile.
+ * Queries the other sentinels whether this sentinel's configuration is the latest one, when a replaced master is back and reports the role
+ * master. Its correction then need not wait for hellos (corrections.ts), so it accepts no writes meanwhile.
  *
- * The question is SENTINEL MASTER, which stock sentinels answer too. Unlike a hello, the reply also shows a failover that is
- * under way. Every elected leader has the votes of a majority, so a majority without a newer configuration excludes one.
+ * The query is SENTINEL MASTER, which stock sentinels support too. Unlike a hello, the reply also shows a failover that is under way. Every
+ * elected leader has the votes of a majority, so a majority without a newer configuration excludes one.
  */
 import type { Reply } from '../../client/reply.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
@@ -13,9 +13,9 @@ import { isAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 
-/** How long a majority's confirmation waits for the other replies. One sentinel alone can force a failover. */
+/** How long a majority's confirmation waits for the other replies, because one sentinel alone can force a failover. */
 const REPLY_TIMEOUT_MS = 100;
-/** How long the replies count. */
+/** How long the peers' replies stay valid. */
 const VALID_MS = 500;
 
 type Opinion = 'same' | 'newer' | 'unknown';
@@ -33,7 +33,7 @@ export class Confirmations {
   /** @param onConfirmed called when a reply has made {@link confirmedFromMs} earlier */
   constructor(private readonly onConfirmed: (replica: Replica) => void) {}
 
-  /** Asks the peers if a confirmation would let this server be corrected at once, unless they have just been asked. */
+  /** Queries the peers if a confirmation would let this server be corrected immediately, unless they have just been queried. */
   request(replica: Replica, nowMs: number): void {
     if (!isReturnedMaster(replica) || this.#validRound(replica, nowMs) !== null) return;
     const { master } = replica;
@@ -61,7 +61,7 @@ export class Confirmations {
   }
 }
 
-/** In a durable group the terms of the servers decide, and no confirmation is needed. */
+/** Whether a replica is a replaced master that is back and needs a confirmation. In a durable group the servers' terms decide instead. */
 function isReturnedMaster({
   master,
   isFormerMaster,

@@ -1,20 +1,20 @@
 /**
- * Decides when to correct a replica that does not follow the monitored master: a returned old master, or a replica that
- * was ordered to follow another server.
+ * Decides when to correct a replica that does not follow the monitored master: a returned old master, or a replica that was told to follow
+ * another server.
  *
- * Corrections wait, because another sentinel may have a newer configuration that has not arrived yet. An early correction
- * would undo its failover. A returned master need not wait when a majority has just confirmed the configuration (confirmations.ts).
+ * Corrections wait, because another sentinel may have a newer configuration that has not arrived yet. An early correction would undo its
+ * failover. A returned master need not wait when a majority has just confirmed the configuration (confirmations.ts).
  *
- * In a durable group the terms of the servers show which configuration is the later one, and a server refuses to follow a
- * master of an earlier term. So nothing is undone by a quick correction. It matters there, because a returned master counts
- * as a copy again only when it follows the new one. Pure.
+ * In a durable group the terms of the servers show which configuration is the later one, and a server refuses to follow a master of an
+ * earlier term. So a quick correction undoes nothing. It matters there, because a returned master is in sync again only when it follows the
+ * new one. Pure.
  */
 
 import { isFormed, isStrangerTo, type DurableReport } from '../instances/durable-report.js';
 
-/** What INFO of a durable group tells about a server that does not follow the monitored master. */
+/** How a server of a durable group that does not follow the monitored master compares with that master, by the terms in INFO. */
 export type DurableStanding =
-  /** Nothing: the group is not durable, the monitored master does not lead it, or the server has no master. */
+  /** No comparison is possible: the group is not durable, the monitored master does not lead it, or the server has no master. */
   | 'unknown'
   /** The server follows a later master than the monitored one, or is that master. */
   | 'ahead'
@@ -30,11 +30,13 @@ export interface CorrectionFacts {
   /** The replica reports the monitored master as its master. */
   readonly followsMaster: boolean;
   readonly masterSinceMs: number;
-  /** When it was last suspected; null for never. */
+  /** When the replica was last suspected; null for never. */
   readonly lastSuspectedMs: number | null;
-  /** When it was last corrected; null for never. */
+  /** When the replica was last corrected; null for never. */
   readonly lastCorrectedMs: number | null;
-  /** This sentinel has replaced it because it had lost its data. Until it follows, clients may write to it. */
+  /**
+   * This sentinel has replaced the server as master because it had lost its data. Until it follows the new master, clients may write to it.
+   */
   readonly cameBackEmpty: boolean;
   /** From when a majority of the sentinels counts as having confirmed the configuration; null if it has not. */
   readonly confirmedFromMs: number | null;
@@ -65,11 +67,11 @@ export function durableStanding(
   if (!isFormed(durable) && durable.group !== master.durable?.group) return 'unknown';
   const isLater = durable.term > leadingTerm || isStrangerTo(master.durable, durable);
   if (!isLater || durable.state === 'not-leading') return 'behind';
-  // Its later master may be gone. Then the monitored one learns only from this server that it was replaced.
+  // The server's later master may be gone. Then the monitored master learns only from this server that it was replaced.
   return durable.state === 'apart' ? 'unknown' : 'ahead';
 }
 
-/** The needed correction and its earliest time; null if the replica is right. */
+/** The needed correction and its earliest time; null if the replica needs none. */
 export function correctionFor(
   facts: CorrectionFacts,
 ): { readonly kind: Correction; readonly fromMs: number } | null {
@@ -98,7 +100,7 @@ export function mayCorrectNow(facts: CorrectionFacts, fromMs: number): boolean {
   return facts.masterIsSane && facts.nowMs > fromMs;
 }
 
-/** The full wait begins again after a suspicion and after a correction. */
+/** When the wait before a correction ends. It starts again after a suspicion and after a correction. */
 function afterPatience(facts: CorrectionFacts, sinceMs: number, patienceMs: number): number {
   return Math.max(sinceMs, facts.lastSuspectedMs ?? sinceMs, facts.lastCorrectedMs ?? sinceMs) + patienceMs;
 }

@@ -77,7 +77,7 @@ export class Detector {
     }
   }
 
-  /** Publishes once why there is no agreement, when the peers have had one ask period to reply. */
+  /** Publishes once why there is no agreement, when the peers have had one `ask-period` to reply. */
   #publishHold(master: MonitoredMaster, agreeing: number, nowMs: number): void {
     const { suspectedSinceMs } = master;
     if (suspectedSinceMs === null || nowMs < suspectedSinceMs + this.periods.askMs) return;

@@ -1,6 +1,6 @@
 /**
- * The questions between sentinels: whether the master is down, and the request for a vote. Both are
- * SENTINEL IS-MASTER-DOWN-BY-ADDR; a request for a vote has the candidate's id in it.
+ * The queries between sentinels: whether the master is down, and the request for a vote. Both are SENTINEL IS-MASTER-DOWN-BY-ADDR; a vote
+ * request has the candidate's id in it.
  */
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
@@ -12,17 +12,17 @@ import type { Peer } from '../instances/peer.js';
 import { eagerAskMs, PROMPTED_ASK_MS } from '../periods.js';
 import type { Sentinel } from '../sentinel.js';
 
-/** Replaces an id: in a question without a vote request, and in a reply that names no candidate. */
+/** Stands in for an id: in a query without a vote request, and in a reply that names no candidate. */
 export const NO_CANDIDATE = '*';
 
-/** The reply of {@link DownQueries.answer}. */
+/** The reply to SENTINEL IS-MASTER-DOWN-BY-ADDR. */
 export interface DownAnswer {
   readonly down: boolean;
   readonly leader: NodeId | null;
   readonly epoch: Epoch;
 }
 
-/** The parts of the sentinel that the questions use. */
+/** The components of the sentinel that the down queries use. */
 export type QueryContext = Pick<
   Sentinel,
   | 'checkNow'
@@ -46,13 +46,13 @@ export type QueryContext = Pick<
 export class DownQueries {
   constructor(private readonly sentinel: QueryContext) {}
 
-  /** Asks a peer about the master if that is due. */
+  /** Queries a peer about the master if that is due. */
   runDue(peer: Peer, nowMs: number): void {
     const dueMs = this.dueMs(peer);
     if (dueMs !== null && nowMs >= dueMs && peer.link.isUp && !peer.asking) this.#ask(peer, null, nowMs);
   }
 
-  /** When to ask the peer next; null while the master is not suspected. */
+  /** When to query the peer next; null while the master is not suspected. */
   dueMs(peer: Peer): number | null {
     const { master } = peer;
     if (!master.suspected || peer.asking || !peer.link.isUp) return null;
@@ -66,7 +66,7 @@ export class DownQueries {
     return Math.min(peer.prompted ? PROMPTED_ASK_MS : eagerAskMs(this.sentinel.masters.size), askMs);
   }
 
-  /** A peer has asked about this master. Peers without a report may agree now, so ask them soon. */
+  /** A peer has queried this sentinel about the master. Peers that have not reported it as down may agree now, so they are queried soon. */
   prompt(master: MonitoredMaster, nowMs: number): void {
     if (!master.suspected || master.agreement.holds) return;
     for (const peer of master.peers.values()) {
@@ -83,7 +83,7 @@ export class DownQueries {
     for (const peer of master.peers.values()) if (peer.link.isUp) this.#ask(peer, epoch, nowMs);
   }
 
-  /** Asks a peer for its vote that was not connected when the others were asked. */
+  /** Requests the vote of a peer that was not connected when the requests to the others were sent. */
   requestVote(peer: Peer, epoch: Epoch): void {
     this.#ask(peer, epoch, this.sentinel.nowMs());
   }
@@ -91,7 +91,7 @@ export class DownQueries {
   #ask(peer: Peer, votingEpoch: Epoch | null, nowMs: number): void {
     const { master } = peer;
     const { store, myId } = this.sentinel;
-    // Only a vote request needs the current epoch. Any other question must not wait for the disk.
+    // Only a vote request needs the current epoch. Any other query must not wait for the disk.
     const epoch = votingEpoch ?? store.saved?.currentEpoch ?? NO_EPOCH;
     const candidate = votingEpoch === null ? NO_CANDIDATE : myId;
     const discloses = votingEpoch === null ? { epoch } : { epoch, vote: { master: master.name, epoch } };
@@ -112,7 +112,10 @@ export class DownQueries {
     peer.prompted = false;
   }
 
-  /** @param about the server in the question; if the master has changed since, only the vote counts */
+  /**
+   * Handles a peer's reply.
+   * @param about the server in the query; if the master has changed since, only the vote counts
+   */
   #take(peer: Peer, about: InstanceAddress, votingEpoch: Epoch | null, reply: Reply): void {
     const { master } = peer;
     const isAboutMaster = master.findServer(about) === master;
@@ -144,7 +147,7 @@ export class DownQueries {
       });
     }
     this.sentinel.weigh(master);
-    // A late reply does not cause the next routine question at once, because the peer is busy.
+    // A late reply does not cause the next routine query immediately, because the peer is busy.
     if (peer.prompted || peer.suspected || peer.askedMs === null) this.sentinel.checkNow(peer);
     else this.sentinel.rearm(peer);
   }
@@ -170,8 +173,8 @@ export class DownQueries {
   }
 
   /**
-   * Answers the question of another sentinel. A vote is sent when it is on disk.
-   * @param candidate the sentinel that asks for the vote; null in a question without a vote request
+   * Responds to the query of another sentinel. A vote is sent when it is on disk.
+   * @param candidate the sentinel that requests the vote; null in a query without a vote request
    */
   answer(
     master: MonitoredMaster,

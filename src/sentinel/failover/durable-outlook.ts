@@ -1,8 +1,8 @@
 /**
- * The consequences of the loss of a durable group's master: whether a replica can take over with all acknowledged
- * writes, and what is missing if not. SENTINEL RANKING, SENTINEL CKQUORUM and the log tell it.
+ * Whether a durable group is ready for the loss of its master: whether a replica can take over with all acknowledged writes, and what is
+ * missing if not. SENTINEL RANKING, SENTINEL CKQUORUM and the log report it.
  *
- * The servers decide about each promotion themselves. This is how it looks to one sentinel.
+ * The servers decide about each promotion themselves. This is only one sentinel's view.
  */
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import type { DurableReport } from '../instances/durable-report.js';
@@ -12,11 +12,11 @@ import type { Replica } from '../instances/replica.js';
 export interface DurableOutlook {
   /** A replica could take over now, and no acknowledged write would be lost. */
   readonly isSafe: boolean;
-  /** The obstacles to that, and those that the loss of one more server would make. */
+  /** What prevents a safe failover now, and what would after the loss of one more server. */
   readonly remarks: readonly string[];
 }
 
-/** Null for a plain group. */
+/** The failover readiness of a durable group; null for a non-durable one. */
 export function durableOutlook(master: MonitoredMaster, { ranked, refused }: Ranking): DurableOutlook | null {
   if (!master.isDurable) return null;
   const remarks: string[] = [];
@@ -35,7 +35,7 @@ export function durableOutlook(master: MonitoredMaster, { ranked, refused }: Ran
   return { isSafe: answers >= needed && ranked.length > 0, remarks };
 }
 
-/** The ranking with all replicas refused if too few members answer. The servers would refuse each of them. */
+/** The ranking with all replicas refused if too few members respond, because the servers would refuse each of them. */
 export function rankingOfAnswering(master: MonitoredMaster, ranking: Ranking): Ranking {
   if (!master.isDurable) return ranking;
   const { answers, needed } = countAnswers(master);
@@ -53,7 +53,7 @@ export function hasEnoughAnswers(master: MonitoredMaster): boolean {
 }
 
 function countAnswers(master: MonitoredMaster): { readonly answers: number; readonly needed: number } {
-  // A master that has been replaced, or has lost its members, answers a candidate as well. A dead one does not.
+  // A master that has been replaced, or has lost its members, responds to a candidate as well. A dead one does not.
   const answering = membersOf(master).filter(
     (server) => server.link.isUp && (server === master ? server.suspected : !server.suspected),
   );
@@ -84,7 +84,7 @@ function latestReport(master: MonitoredMaster): Pick<DurableReport, 'members' | 
   return latest?.durable ?? UNKNOWN_GROUP;
 }
 
-/** The members also change within a term. The newer INFO tells them then. */
+/** Whether `a` has a later membership record than `b`. The members also change within a term, and then the newer INFO decides. */
 function hasLaterRecord(a: MonitoredMaster | Replica, b: MonitoredMaster | Replica | null): boolean {
   if (a.durable === null || a.durable.members === 0) return false;
   if (b === null || b.durable === null) return true;
@@ -94,10 +94,10 @@ function hasLaterRecord(a: MonitoredMaster | Replica, b: MonitoredMaster | Repli
 
 const UNKNOWN_GROUP = { members: 0, answersNeeded: 1 };
 
-/** How long the outlook must stay the same before it is logged. During a start it changes with each reply. */
+/** How long the readiness must stay the same before it is logged. During a start it changes with each reply. */
 const STEADY_MS = 1000;
 
-/** Finds out when the outlook of a group is worth a line in the log. */
+/** Decides when a group's failover readiness is worth a line in the log. */
 export class OutlookLog {
   #logged = '';
   #latest = '';

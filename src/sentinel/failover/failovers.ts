@@ -47,10 +47,10 @@ import type { Sentinel } from '../sentinel.js';
 const CRASH_EXIT_CODE = 99;
 /** Masters that die together are suspected within one ping period. Their elections share an epoch for this long. */
 const EPOCH_SHARING_MS = 1000;
-/** A master counts as answering while its oldest open PING is younger than this. */
+/** A master is considered responsive while its oldest pending PING is younger than this. */
 const ANSWERING_MS = 250;
 
-/** The parts of the sentinel that failovers use. */
+/** The components of the sentinel that failovers use. */
 export type FailoverContext = Pick<
   Sentinel,
   | 'downQueries'
@@ -111,7 +111,7 @@ export class Failovers {
     if (!master.failoverInProgress) this.conclude(master, 'the failover could not begin');
   }
 
-  /** Tells the outcome of an ordered failover, if an operator waits for it. */
+  /** Reports the outcome of a requested failover, if an operator waits for it. */
   conclude(master: MonitoredMaster, problem: string | null): void {
     const outcome = this.#waiting.get(master);
     this.#waiting.delete(master);
@@ -128,7 +128,7 @@ export class Failovers {
     return rankGroup(master, this.sentinel.nowMs(), acceptsLoss);
   }
 
-  /** Whether a failover would keep all acknowledged writes now; null for a plain group. */
+  /** Whether a failover would keep all acknowledged writes now; null for a non-durable group. */
   outlook(master: MonitoredMaster): DurableOutlook | null {
     return master.isDurable ? durableOutlook(master, this.ranking(master)) : null;
   }
@@ -207,7 +207,7 @@ export class Failovers {
       return;
     }
     const nowMs = this.sentinel.nowMs();
-    // An automatic failover needs INFO from after the agreement, an ordered one from after the order.
+    // An automatic failover needs INFO from after the agreement, a requested one from after the request.
     const freshSinceMs = mode === 'automatic' ? (master.agreement.sinceMs ?? nowMs) : nowMs;
     master.leadership = new Leadership(epoch, nowMs, freshSinceMs, successionOf(master, mode));
     this.#performAll(master, master.leadership.begin());
@@ -238,7 +238,7 @@ export class Failovers {
         this.#publishProgress(master, action.occurrence);
         return;
       case 'ask-all': {
-        // A busy sentinel may not have repeated its question during the election.
+        // A busy sentinel may not have repeated its INFO request during the election.
         const sinceMs = Math.max(action.sinceMs, sentinel.nowMs() - 2 * URGENT_INFO_MS);
         for (const replica of master.replicas.values()) sentinel.reports.askSince(replica, sinceMs);
         return;
@@ -260,7 +260,7 @@ export class Failovers {
         sentinel.reports.ask(master);
         return;
       case 'demote-master': {
-        // A partition would deliver the command when it heals, and the server may be needed by then.
+        // Demote only a responsive master: a partition would deliver the command when it heals, and the server may be needed by then.
         const isAnswering = !master.link.suspicion.isOverdue(
           sentinel.nowMs(),
           Math.min(master.downAfterMs, ANSWERING_MS),
@@ -271,7 +271,7 @@ export class Failovers {
         return;
       }
       case 'complete-hand-over':
-        // The hello comes first, so that a former master that waits for it can answer its paused clients.
+        // The hello comes first, so that a former master that waits for it can reply to its paused clients.
         sentinel.hellos.runDue(master, master, sentinel.nowMs());
         completeHandOver(master, action.replica);
         return;
@@ -389,14 +389,14 @@ export class Failovers {
       });
       return;
     }
-    // A replica that has never had the data takes only the bare command for an operator's consent.
+    // A replica that has never had the data accepts only the bare command, outside a transaction, as an operator's consent.
     if (acceptsLoss) replica.send('SLAVEOF', ['NO', 'ONE'], NOTHING, null);
     becomeMaster(replica, refused);
-    // INFO follows the order on the same connection, so its reply already shows the new role.
+    // INFO follows the command on the same connection, so its reply already shows the new role.
     this.sentinel.reports.ask(replica);
   }
 
-  /** Orders the live master to stop writes, wait for the replica, and exchange roles with it. */
+  /** Instructs the live master to stop writes, wait for the replica, and swap roles with it. */
   #handOver(master: MonitoredMaster, name: string, timeoutMs: number): void {
     const replica = master.replicas.get(name);
     if (replica === undefined) return;
@@ -427,7 +427,10 @@ export class Failovers {
     });
   }
 
-  /** @param isFenced this failover has made the server a replica, so it is known to be the former master */
+  /**
+   * Points a server at the promoted replica.
+   * @param isFenced this failover has made the server a replica, so it is known to be the former master
+   */
   #point(
     master: MonitoredMaster,
     replica: MonitoredMaster | Replica,
@@ -456,7 +459,7 @@ export class Failovers {
     if (promoted !== undefined) this.sentinel.runReconfigurationScript(master, 'leader', promoted.address);
   }
 
-  /** Ends the process if SENTINEL SIMULATE-FAILURE asked for it. */
+  /** Exits the process if SENTINEL SIMULATE-FAILURE requested a crash at this point. */
   #crashes(moment: 'election' | 'promotion'): boolean {
     if (!this.sentinel.simulatedCrashes.has(moment)) return false;
     this.sentinel.log.warning('Sentinel CRASH because of SENTINEL simulate-failure');

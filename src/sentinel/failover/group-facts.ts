@@ -36,7 +36,7 @@ export class GroupFacts implements ElectionFacts {
     return (this.#peers ??= Array.from(this.master.peers.values(), ({ elector }) => elector));
   }
 
-  /** Masters that die together are not suspected at the same moment, so half of the silence is enough. */
+  /** Masters that die together are not suspected simultaneously, so one counts as failed after half of its timeout. */
   get otherFailures(): number {
     let count = 0;
     for (const other of this.masters.values()) {
@@ -86,7 +86,7 @@ export function refusalsOf({ refused }: Ranking): NamedRefusal[] {
   return refused.map(({ replica, refusal }) => ({ replica: replica.name, refusal }));
 }
 
-/** How the new master comes about in a failover that was begun in this way. */
+/** How the new master is installed in a failover of this mode. */
 export function successionOf(master: MonitoredMaster, mode: ElectionMode): Succession {
   switch (mode) {
     case 'coordinated':
@@ -102,7 +102,7 @@ export function successionOf(master: MonitoredMaster, mode: ElectionMode): Succe
   }
 }
 
-/** A master that has handed over disconnects its clients, and a sentinel is back within this time. */
+/** A master that has switched over disconnects its clients, and a sentinel reconnects within this time. */
 const RECONNECTION_MS = 500;
 
 export function leadershipFacts(
@@ -139,7 +139,7 @@ export function leadershipFacts(
     masterSilentMs: nowMs - (link.pingPendingSinceMs ?? nowMs),
     downAfterMs: master.downAfterMs,
     successor: master.successor?.name ?? null,
-    // The new master of a durable group acknowledges nothing before it has so many replicas.
+    // The new master of a durable group acknowledges nothing until it has as many replicas as a write needs.
     parallelSyncs: Math.max(parallelSyncs, promoted?.durable?.acknowledgements ?? 0),
   };
 }

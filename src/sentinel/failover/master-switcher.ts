@@ -8,7 +8,7 @@ import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 import type { Sentinel } from '../sentinel.js';
 
-/** The parts of the sentinel that a switch uses. */
+/** The components of the sentinel that a switch of the master uses. */
 export type SwitchContext = Pick<
   Sentinel,
   | 'addReplica'
@@ -57,7 +57,7 @@ export class MasterSwitcher {
     if (former !== null) {
       former.isFormerMaster = true;
       former.cameBackEmpty = hasLostData;
-      // Its last report may be ten seconds old, and the promoted replica has about the keys that it had in the end.
+      // The old master's last report may be ten seconds old. The promoted replica has about the keys that the old master had in the end.
       former.record = record && { ...record, keys: promoted?.record?.keys ?? record.keys, past: 'replaced' };
     }
     sentinel.historyChecks.review(master);
@@ -68,7 +68,7 @@ export class MasterSwitcher {
     sentinel.hellos.sendNow(master);
   }
 
-  /** Removes reports, questions and votes about the old master. */
+  /** Removes failure reports, queries and votes about the old master. */
   #restart(master: MonitoredMaster): void {
     const { sentinel } = this;
     sentinel.failovers.conclude(master, null);

@@ -1,15 +1,14 @@
 /**
- * Orders a server to become a master, or a replica of another server.
+ * The commands by which a sentinel makes a server a master, or a replica of another server.
  *
- * One transaction changes the role, rewrites the server's configuration file and disconnects its clients, so that they
- * ask for the master again. Redis Sentinel ignores the replies and relies on INFO. Here a refused role is reported, so that
- * the failover does not wait for it. If only the other commands are refused (a server may deny CONFIG or CLIENT to
- * sentinels), the role is ordered alone.
+ * One transaction changes the role, rewrites the server's configuration file and disconnects its clients, so that they look up the master
+ * again. Redis Sentinel ignores the replies and relies on INFO. Here a refused role is reported, so that the failover does not wait for it.
+ * If only the other commands are refused (a server may deny CONFIG or CLIENT to sentinels), the role change is sent alone.
  *
- * A replica of a durable group first asks the other members whether it may become master. Inside a transaction it would
- * reply before it knows. So it gets that order alone, and the other commands when it has become master. The new master
- * acknowledges nothing before replicas follow it. So whatever keeps these servers busy comes later: the files
- * ({@link saveRole}), and the disconnection of the replicas' clients, among which are the other sentinels.
+ * A replica of a durable group first runs an election. Inside a transaction it would reply before it knows the result. So it gets the role
+ * change alone, and the other commands when it has become master. The new master acknowledges nothing before replicas follow it. So
+ * whatever keeps these servers busy comes later: the files ({@link saveRole}), and the disconnection of the replicas' clients, among which
+ * are the other sentinels.
  */
 import type { ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -19,7 +18,7 @@ import { isUnreachableFrom } from '../instances/loopback.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { ServerInstance } from '../instances/server-instance.js';
 
-/** Orders a server to become a master. False without a connection. {@link sendRole} describes `onRefused`. */
+/** Tells a server to become a master. False without a connection. {@link sendRole} describes `onRefused`. */
 export function becomeMaster(server: ServerInstance, onRefused: (error: string) => void): boolean {
   return sendRole(server, ['NO', 'ONE'], NOTHING, onRefused);
 }
@@ -32,7 +31,7 @@ export function isUnsafe(error: string): boolean {
 }
 
 /**
- * Orders a replica of a durable group to become master. False without a connection.
+ * Tells a replica of a durable group to become master. False without a connection.
  * @param acceptsLoss it becomes master even if it lacks acknowledged writes
  * @param then called with the error if it refuses, or null when it is master
  */
@@ -50,8 +49,8 @@ export function leadDurableGroup(
 }
 
 /**
- * Orders a replica of a durable group to follow the server that leads the group. It may come before the configuration is on
- * disk, because the leading server tells the same.
+ * Tells a replica of a durable group to follow the server that leads the group. This may be sent before the configuration is on disk,
+ * because the leading server announces the same.
  */
 export function followLeader(
   server: ServerInstance,
@@ -84,8 +83,8 @@ export function disconnectClients(server: ServerInstance): void {
 }
 
 /**
- * Lets both servers of a hand-over save their roles, or a restart would bring the former ones back. The former master's clients
- * must ask for the master again. In a durable group the new master saves its role later, and the former one sees to its clients.
+ * Makes both servers of a switchover save their roles, or a restart would bring the former ones back. The former master's clients must look
+ * up the master again. In a durable group the new master saves its role later, and the former one disconnects its clients itself.
  */
 export function completeHandOver(former: MonitoredMaster, promotedName: string): void {
   if (former.isDurable) return;
@@ -96,7 +95,7 @@ export function completeHandOver(former: MonitoredMaster, promotedName: string):
 }
 
 /**
- * Orders a server to follow the master of a configuration.
+ * Tells a server to follow the master of a configuration.
  * @param isRoleAlone {@link saveRole} and {@link disconnectClients} follow later
  */
 export function followMaster(

@@ -1,8 +1,8 @@
 /**
- * SENTINEL CKFAILOVER: finds out whether this sentinel could save its vote, and whether each replica would take its order.
+ * SENTINEL CKFAILOVER: finds out whether this sentinel could save its vote, and whether each replica would accept a role change from it.
  *
- * The order is queued in a transaction on a new connection, which is then closed. A server checks the login, the rights and
- * the name of a command when it queues it. ACL DRYRUN would need a right that the users of sentinels do not have.
+ * The role change is queued in a transaction on a new connection, which is then closed. A server checks the login, the permissions and the
+ * name of a command when it queues it. ACL DRYRUN would need a permission that the users of sentinels do not have.
  */
 import { CommandLink } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -15,7 +15,7 @@ import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 import type { Sentinel } from '../sentinel.js';
 
-/** The port is no number, so the order has no effect at a server that has refused MULTI. */
+/** The port is not a number, so SLAVEOF has no effect at a server that has refused MULTI. */
 const HARMLESS_ROLE = ['rehearsal', 'rehearsal'];
 
 export function trialsFor(sentinel: Sentinel, master: MonitoredMaster): Trial[] {
@@ -41,7 +41,7 @@ function rehearseOrder(
 ): (() => void) | void {
   const { settings } = replica.master;
   const { ip, port } = replica.address;
-  // A replica that refuses the sentinel's PING is suspected too, and the rehearsal tells why it does.
+  // A replica that rejects the sentinel's PING is suspected too, but is still tried, because the dry run shows why it does.
   if (ip === '' || (replica.suspected && replica.pingProblem === ''))
     return done({ code: 'no-answer', reason: 'it is down' });
   const sourceAddress = sentinel.config.values['bind-source-addr'];
@@ -55,7 +55,7 @@ function rehearseOrder(
   if (auth !== null) link.send([named('AUTH'), ...auth], null);
   let isQueueing = false;
   link.send([named('MULTI')], (reply) => (isQueueing = reply === 'OK'));
-  // A sentinel chooses by INFO, and sees the promotion in it.
+  // INFO is checked too, because a sentinel chooses the replica by it, and sees the promotion in it.
   let refusal: CheckResult | null = null;
   link.send([named('INFO'), 'replication'], (reply) => (refusal = refusalIn(reply, 'INFO', true)));
   link.send([named('SLAVEOF'), ...HARMLESS_ROLE], (reply) => {
@@ -75,6 +75,6 @@ function refusalIn(reply: Reply, command: string, isErrorUnexpected: boolean): C
   // The protocol has no code of its own for an unknown command.
   if (reason.startsWith('ERR unknown command'))
     return { code: 'unknown-command', reason: `it has no command ${command}` };
-  // Outside of a transaction the order has run, and has refused its arguments.
+  // Outside a transaction SLAVEOF has run, and has rejected its invalid arguments as expected.
   return code === 'ERR' && !isErrorUnexpected ? null : { code: 'refused', reason };
 }

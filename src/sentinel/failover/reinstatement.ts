@@ -16,7 +16,7 @@ import type { Sentinel } from '../sentinel.js';
 import { isOnlyCandidate } from './group-facts.js';
 import { saveRole } from './orders.js';
 
-/** The leader keeps its lead for this time, in which all sentinels read the new role. */
+/** The leader of the failover stays in charge for this time, in which all sentinels read the new role. */
 const SETTLING_MS = 1000;
 
 export type ReinstatementContext = Pick<
@@ -25,7 +25,10 @@ export type ReinstatementContext = Pick<
 >;
 
 export class Reinstatement {
-  /** For a server that an attempt has left a replica: since when it has had that role. In a plain group it gets no second attempt. */
+  /**
+   * For a server that is still a replica after an attempt: since when it has had that role. In a non-durable group it gets no second
+   * attempt.
+   */
   readonly #failed = new WeakMap<MonitoredMaster, number>();
 
   constructor(private readonly sentinel: ReinstatementContext) {}
@@ -46,7 +49,7 @@ export class Reinstatement {
       ? 'is a replica, and no other server can take over'
       : 'follows a server that is down, and has the most data';
     log.warning(`${master.name}: the monitored server ${reason}. It becomes the master again.`);
-    // A sentinel that is away may have adopted the successor. Its configuration must lose against this one.
+    // A sentinel that is down may have adopted the successor. Its configuration must lose against this one.
     master.configEpoch = epoch;
     store.save((isSaved) => {
       if (!isCurrent()) return;
@@ -60,7 +63,7 @@ export class Reinstatement {
     });
   }
 
-  /** The clients stay connected, because the address of the master is the same. */
+  /** Promotes the monitored server. Its clients stay connected, because the address of the master is the same. */
   #order(master: MonitoredMaster): void {
     const { hellos, log, reports } = this.sentinel;
     master.send('SLAVEOF', ['NO', 'ONE'], NOTHING, (reply) => {

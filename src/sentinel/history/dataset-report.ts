@@ -7,24 +7,24 @@ export interface DatasetReport {
   readonly runId: string;
   readonly isMaster: boolean;
   readonly uptimeMs: number;
-  /** The same server has the same path after a restart. */
+  /** The path of the server's configuration file, which stays the same after a restart. */
   readonly configFile: string;
   /** The replication ids of the dataset: the current one, then the one that it continues. Empty before Redis 4. */
   readonly ids: readonly string[];
   readonly offset: number;
-  /** The last offset that it shares with the history of its second id. */
+  /** The last offset that the dataset shares with the history of its second id. */
   readonly forkOffset: number;
   /** The histories before that, with the last shared offset, the latest first. Only Vedette remembers them. */
   readonly ancestors: readonly { readonly id: string; readonly offset: number }[];
   readonly keys: KeyCounts;
   readonly hasAof: boolean;
-  /** The process has loaded no key at its start. False if it does not say so. */
+  /** The process has loaded no key at its start. False if INFO does not say so. */
   readonly hasStartedEmpty: boolean;
-  /** Nothing was written since its start. False if it does not say so. */
+  /** Nothing was written since the process started. False if INFO does not say so. */
   readonly isUnchanged: boolean;
   readonly commandCount: number;
   readonly isLoading: boolean;
-  /** It runs Vedette with its guards on, so it does not discard the only copy of data by itself. */
+  /** The server runs Vedette with `data-loss-guards` on, so it does not discard the only copy of data by itself. */
   readonly isGuarded: boolean;
 }
 

@@ -18,7 +18,7 @@ export class GroupHistory {
   readonly progress: Progress;
   /** The master's last restart, while it can still turn out to have lost data. */
   restart: ObservedRestart | null = null;
-  /** When the master had last answered before the present connection to it. */
+  /** When the master had last responded before the current connection to it. */
   lastSeenMs = -Infinity;
   /** The servers that have data which the master has lost. Only these may be promoted. */
   holders: ReadonlySet<Replica> = new Set();
@@ -26,7 +26,7 @@ export class GroupHistory {
   isMasterInDoubt = false;
   /** The line for the configuration file; null before the first one. */
   line: string | null = null;
-  /** The facts in that line whose change is worth a write. */
+  /** A summary of the facts in that line whose change is worth a write of the file. */
   signature = '';
 
   constructor(saved: SavedHistory | null = null, nowMs = 0) {

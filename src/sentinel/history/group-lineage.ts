@@ -6,7 +6,7 @@
  */
 import type { DatasetReport } from './dataset-report.js';
 
-/** The number of ids to remember. A master takes a new id when it starts and when it is promoted. */
+/** The number of replication ids to remember. A master gets a new id when it starts and when it is promoted. */
 const MAX_IDS = 32;
 
 /** A point in the group's history. */
@@ -17,7 +17,7 @@ export interface Position {
 
 export class GroupLineage {
   /**
-   * The latest id is last. Each has the first id of its dataset: a promotion continues a dataset, and a restart of the master
+   * Maps each replication id, the latest last, to the first id of its dataset. A promotion continues a dataset, and a restart of the master
    * begins another one, because it may have lost writes.
    */
   private readonly origins: Map<string, string>;

@@ -22,7 +22,7 @@ import {
   type Verdict,
 } from './verdict.js';
 
-/** A replica that answers later than this after a restart may have been cut off. */
+/** A replica that responds later than this after a restart of the master may have been partitioned. */
 const PROMPT_REPORT_MS = 1000;
 
 type Server = MonitoredMaster | Replica;
@@ -35,7 +35,7 @@ export type HistoryContext = Pick<
 export class HistoryChecks {
   constructor(private readonly sentinel: HistoryContext) {}
 
-  /** Takes the latest INFO of a server. */
+  /** Processes the latest INFO of a server. */
   noteReport(server: Server): void {
     const master = groupOf(server);
     if (server.role === 'master') this.#noteRestart(server);
@@ -45,7 +45,7 @@ export class HistoryChecks {
     this.review(master);
   }
 
-  /** Takes a hello that a server has delivered. Returns whether it is from the group's own sentinels. */
+  /** Processes a hello that a server has delivered. Returns whether it is from the group's own sentinels. */
   noteHello(server: Server, hello: Hello): boolean {
     const master = groupOf(server);
     const isOfName = hello.masterName === master.name;
@@ -59,7 +59,10 @@ export class HistoryChecks {
     return !isOfName || this.carriesHellos(server);
   }
 
-  /** Hellos through a server of another group would merge the two groups if they have the same name. */
+  /**
+   * Whether hellos may pass through this server. Hellos through a server of another group would merge the two groups if they have the same
+   * name.
+   */
   carriesHellos(server: Server): boolean {
     if (!this.sentinel.hasGuards || server.infoRefusedMs !== null) return true;
     if (server.role === 'replica') return server.isProven && server.identifiedSinceMs !== null;
@@ -89,7 +92,7 @@ export class HistoryChecks {
     this.sentinel.historyStore.noteChange(master);
   }
 
-  /** Whether the server that answers at an address now may get REPLICAOF. */
+  /** Whether the server that now responds at an address may be sent REPLICAOF. */
   mayReconfigure(server: Server): boolean {
     return mayReconfigure(this.#verdictOn(server));
   }
@@ -136,7 +139,10 @@ export class HistoryChecks {
     if (!isRecent(dataset) || facts.follows === 'group' || master.isDurable) history.restart = null;
   }
 
-  /** A later report says nothing, because a link that was cut also ends when the partition heals. */
+  /**
+   * Records whether a replica had the stream until the master's restart. Only its first report counts, because a partitioned link also ends
+   * when the partition heals.
+   */
   #noteConnection(replica: Replica): void {
     const { restart } = replica.master.history;
     if (restart === null || restart.wasConnected.has(replica) || (replica.infoAsOfMs ?? 0) < restart.seenMs)
@@ -189,7 +195,7 @@ export class HistoryChecks {
       return false;
     const [facts, group] = [this.#factsOf(replica, dataset), groupRecordOf(master)];
     const verdict = judgeHistory(facts, group);
-    // A stale copy is no better than what clients have written to the master since.
+    // A stale replica is no better than what clients have written to the master since.
     if (verdict.kind === 'stale' && dataset.keys.total <= master.dataset.keys.total) return false;
     if (!mayReconfigure(verdict) && verdict.kind !== 'ahead') return false;
     const wasConnected = restart.wasConnected.get(replica) === true;

@@ -7,7 +7,7 @@ import type { Sentinel } from '../sentinel.js';
 import { GroupHistory } from './group-history.js';
 import { formatHistory, HISTORY_PREFIX, parseHistory, type SavedHistory } from './saved-history.js';
 
-/** A write of its own comes late, so that it does not delay a vote. Any earlier write includes the change. */
+/** The delay before a write that only the history needs, so that it does not hold up a vote. Any earlier write includes the change. */
 const SAVE_DELAY_MS = 1000;
 /** The offset and the number of keys are worth a write when they have changed by this factor. */
 const CHANGE_FACTOR = 4;
@@ -44,7 +44,7 @@ export class HistoryStore {
     this.#timer ??= this.sentinel.platform.timers.after(SAVE_DELAY_MS, () => this.sentinel.store.save());
   }
 
-  /** Saves the latest state before the process ends. */
+  /** Saves the latest state before the process exits. */
   flush(): void {
     for (const master of this.sentinel.masters.values()) {
       master.history.signature = '';
@@ -53,7 +53,7 @@ export class HistoryStore {
     if (this.#timer !== null) this.sentinel.store.save();
   }
 
-  /** Takes the lines of the file, after the masters and their replicas have been restored. */
+  /** Restores the histories from the lines of the file, after the masters and their replicas have been restored. */
   restore(lines: readonly string[]): void {
     for (const line of lines.filter((each) => each.startsWith(HISTORY_PREFIX))) {
       const saved = parseHistory(line);

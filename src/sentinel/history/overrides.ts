@@ -1,4 +1,4 @@
-/** How an operator overrides a verdict on a server. */
+/** The texts that tell an operator how to override a sentinel's verdict on a server. */
 
 interface Endpoint {
   readonly host: string;

@@ -11,7 +11,7 @@ export interface Sample extends Position {
 const SAMPLES_PER_WINDOW = 20;
 
 export class Progress {
-  /** @param samples the oldest is first */
+  /** @param samples the initial samples, the oldest first */
   constructor(
     private readonly lineage: GroupLineage,
     readonly samples: Sample[] = [],

@@ -1,24 +1,24 @@
 /**
- * Whether a master has restarted with less than another server of its group has. Such a master has failed, although it
- * answers, because its replicas are about to copy the loss. The failover discards the master's data, so it needs evidence too. Pure.
+ * Whether a master has restarted with less data than another server of its group has. Such a master has failed, although it responds,
+ * because its replicas are about to replicate the loss. The failover discards the master's data, so it needs evidence too. Pure.
  */
 import type { DatasetReport } from './dataset-report.js';
 import type { Position } from './group-lineage.js';
 import type { Progress } from './progress.js';
 import { presumedPosition, type GroupRecord, type ServerFacts } from './verdict.js';
 
-/** After this time the writes to a restarted master are worth more than the data of a server that was away. */
+/** After this uptime the writes to a restarted master are worth more than the data of a server that was down. */
 const MAX_UPTIME_MS = 60_000;
-/** A server that starts so much later than the master has left it time to take writes. */
+/** A server that starts this much later than the master has left the master time to accept writes. */
 const LATE_START_MS = 3000;
 
 /** A new process at the master's address. */
 export interface Restart {
-  /** Its first report after loading. Later ones include the writes of clients. */
+  /** The new process's first report after loading. Later ones include the writes of clients. */
   readonly loaded: DatasetReport;
-  /** What it has loaded of the group's history; null if its ids do not show that. */
+  /** How much of the group's history the new process has loaded; null if its ids do not show that. */
   readonly position: Position | null;
-  /** It has replicas, a master or a configuration file that its predecessor did not have. */
+  /** The new process has replicas, a master or a configuration file that its predecessor did not have. */
   readonly isOtherServer: boolean;
   /** The group's progress before the restart. */
   readonly before: Progress;
@@ -30,11 +30,14 @@ export function isRecent(master: DatasetReport): boolean {
 
 /** A server of the group, by a report from after the restart. */
 export interface Candidate extends ServerFacts {
-  /** It had the master's stream until that process ended. */
+  /** The server had the master's stream until the master's process exited. */
   readonly wasConnected: boolean;
 }
 
-/** @param master the master's latest report */
+/**
+ * Whether a server has data that the restarted master has lost.
+ * @param master the master's latest report
+ */
 export function hasMoreThan(
   restart: Restart,
   master: DatasetReport,
@@ -54,7 +57,7 @@ export function hasMoreThan(
   const lagMs = restart.before.lagMs(position);
   // A replica without persistence loads the snapshot of its first synchronization, which may be months old.
   if (!isRunning && !dataset.isMaster && !dataset.hasAof && (lagMs ?? 0) > group.downAfterMs) return false;
-  // Each has writes that the other lacks, so only a master that lacks most keys is replaced.
+  // Each server has writes that the other lacks, so only a master that lacks most keys is replaced.
   const isLate = dataset.uptimeMs + LATE_START_MS < master.uptimeMs && !master.isUnchanged;
   if (isLate && 2 * master.keys.total >= dataset.keys.total) return false;
   // A guarded replica knows where its file came from, and refuses the master itself.
@@ -67,7 +70,8 @@ export function hasMoreThan(
   if (lagMs !== null || !isRunning) return false;
   // A snapshot without an id can have any age.
   if (restart.position === null && (restart.isOtherServer || !loaded.hasAof)) return dataset.keys.total > 0;
-  // Only the keys tell about an AOF. A replica that was away may have missed deletions, and commands since the start may be some.
+  // For an AOF only the key count is evidence. A replica that was disconnected may have missed deletions, and the commands since the
+  // master's start may be deletions too.
   const missing = dataset.keys.persistent - loaded.keys.persistent;
   return server.wasConnected && missing > loaded.commandCount;
 }

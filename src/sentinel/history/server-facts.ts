@@ -7,7 +7,7 @@ import type { Replica } from '../instances/replica.js';
 import type { DatasetReport } from './dataset-report.js';
 import type { GroupRecord, ServerFacts } from './verdict.js';
 
-/** Sentinels publish a hello at least every six seconds. */
+/** How long a hello from outside the group claims a server. Sentinels publish a hello at least every six seconds. */
 const CLAIM_MS = 15_000;
 
 type Server = MonitoredMaster | Replica;
@@ -70,7 +70,10 @@ function followedBy(server: Server): ServerFacts['follows'] {
   return followed.role === 'replica' && followed.isOutsider ? 'foreign' : 'group';
 }
 
-/** Two names can also stand for one group. Then neither excludes the other. */
+/**
+ * The name of another monitored master whose group the server belongs to; null without one. Two names can also stand for one group, and
+ * then neither excludes the other.
+ */
 function otherNameOf(server: Server, masters: Iterable<MonitoredMaster>): string | null {
   if (server.role === 'master' || server.follows(server.master.address)) return null;
   const { master, masterHost, masterPort, reportedRole } = server;

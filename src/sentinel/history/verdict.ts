@@ -1,9 +1,9 @@
 /**
- * Whose data a server has. Every promotion and every REPLICAOF of a sentinel depends on this verdict. Pure.
+ * Decides whose data a server has. Every promotion and every REPLICAOF of a sentinel depends on this verdict. Pure.
  *
- * Replication ids and run ids are proof. But a stock server has neither after a restart from its AOF, and then looks like an
- * unrelated server that has got its address. So such a server counts as the group's only if nothing ties it to another group,
- * and it has the configuration file and about the keys of its predecessor. Otherwise the sentinel leaves it alone.
+ * Replication ids and run ids are proof. But a stock server has neither after a restart from its AOF, and then looks like an unrelated
+ * server that has got its address. So such a server counts as the group's only if nothing ties it to another group, and it has the
+ * configuration file and about the keys of its predecessor. Otherwise the sentinel leaves it alone.
  */
 import type { KeyCounts } from '../../client/info.js';
 import type { DatasetReport } from './dataset-report.js';
@@ -16,27 +16,27 @@ export interface ServerRecord {
   readonly configFile: string;
   readonly keys: KeyCounts;
   readonly position: Position | null;
-  /** `replaced`: it was the master until a failover, and has not synchronized since. `rejoined`: it has. */
+  /** The server's past role. `replaced`: it was the master until a failover, and has not synchronized since. `rejoined`: it has. */
   readonly past: 'replica' | 'replaced' | 'rejoined';
 }
 
 export interface ServerFacts {
   readonly dataset: DatasetReport;
   readonly record: ServerRecord | null;
-  /** Whom it replicates. `foreign`: a foreign server at an address of the group. */
+  /** Whom the server replicates. `foreign`: a foreign server at an address of the group. */
   readonly follows: 'nobody' | 'group' | 'foreign' | 'outsider';
-  /** `none`: it is a master, or has had no link to its master. */
+  /** The server's link to its master. `none`: it is a master, or has had no link. */
   readonly link: 'up' | 'lost' | 'none';
-  /** Its report is older than the group's latest position. */
+  /** The server's report is older than the group's latest position. */
   readonly isOutdated: boolean;
-  /** It is the process of the master, under another address. */
+  /** The server is the master's process, under another address. */
   readonly isMasterItself: boolean;
-  /** The other master name under which sentinels monitor it or its master; null without one. */
+  /** Another master name under which sentinels monitor the server or its master; null without one. */
   readonly otherName: string | null;
-  /** It has a replica or a sentinel that the group does not know. */
+  /** The server has a replica or a sentinel that the group does not know. */
   readonly hasOutsiders: boolean;
   readonly isInDurableGroup: boolean;
-  /** For how long the sentinel has been connected to it. */
+  /** How long the sentinel has been connected to the server. */
   readonly watchedMs: number;
 }
 
@@ -50,15 +50,15 @@ export interface GroupRecord {
 }
 
 export type Verdict =
-  /** It has the group's history. */
+  /** The server has the group's history. */
   | { readonly kind: 'current' }
-  /** It is the group's, but lacks so much that only an operator may promote it. */
+  /** The server is the group's, but lacks so much that only an operator may promote it. */
   | { readonly kind: 'stale'; readonly reason: string }
-  /** It has data of the group that the master has lost, and a resynchronization would destroy them. */
+  /** The server has data of the group that the master has lost, and a resynchronization would destroy them. */
   | { readonly kind: 'ahead'; readonly reason: string }
-  /** It is another group's, or is no server of its own. */
+  /** The server belongs to another group, or is the master itself under another address. */
   | { readonly kind: 'foreign'; readonly reason: string }
-  /** It has data, and nothing shows whose they are. */
+  /** The server has data, and nothing shows whose they are. */
   | { readonly kind: 'unknown'; readonly reason: string }
   /** A later report will decide. */
   | { readonly kind: 'pending' };
@@ -68,9 +68,9 @@ export const PENDING: Verdict = { kind: 'pending' };
 
 /** Redis does not promote a replica whose link was down for more than this many down-after periods. */
 export const MAX_LAG_FACTOR = 10;
-/** A running replica may lack so many keys, however few the group has, because replication is asynchronous. */
+/** A running replica may lack this many keys, however few the group has, because replication is asynchronous. */
 const MAX_MISSING_KEYS = 100;
-/** Two counts of one dataset differ by the writes between them. */
+/** The tolerance when two key counts of one dataset are compared. They differ by the writes between them. */
 const KEY_TOLERANCE = 0.1;
 const KEY_TOLERANCE_COUNT = 10;
 /** Within this time the replicas and sentinels of another group show up. */
@@ -97,7 +97,7 @@ export function presumedPosition(server: ServerFacts, group: GroupRecord): Posit
   const { lineage, progress } = group;
   const position = lineage.positionOf(dataset);
   if (position !== null) return position;
-  // It has taken an id that this sentinel has not seen: its master's, or a new one after the end of its backlog.
+  // The same process has a replication id that this sentinel has not seen: its master's, or a new one after its backlog was freed.
   if (record?.runId === dataset.runId)
     return server.follows === 'group' && server.link !== 'none' ? progress.latest : record.position;
   const hasLoaded = server.link === 'none' && !dataset.hasStartedEmpty && dataset.keys.total > 0;
@@ -115,7 +115,7 @@ export function mayReconfigure({ kind }: Verdict): boolean {
   return kind === 'current' || kind === 'stale';
 }
 
-/** Null if the server is the group's. */
+/** The verdict on a server that may not belong to the group; null if it does. */
 function doubtAboutOwner(server: ServerFacts, group: GroupRecord): Verdict | null {
   const { dataset, record, follows } = server;
   const isSameProcess = record?.runId === dataset.runId;
@@ -124,7 +124,7 @@ function doubtAboutOwner(server: ServerFacts, group: GroupRecord): Verdict | nul
   if (server.isInDurableGroup || follows === 'group') return null;
   if (follows === 'nobody' || follows === 'foreign' ? isSameProcess : isLinked) return null;
   if (dataset.isLoading) return PENDING;
-  // New replicas of a template can attach to a former master, but not to a former replica.
+  // New replicas that are configured from a template can attach to a former master, but not to a former replica.
   if (server.hasOutsiders && !(wasMaster && (isLinked || dataset.keys.total === 0)))
     return foreign('it has replicas or sentinels of its own');
   if (isLinked) return null;
@@ -133,7 +133,7 @@ function doubtAboutOwner(server: ServerFacts, group: GroupRecord): Verdict | nul
   return doubtAboutRestart(server, group, wasMaster);
 }
 
-/** For a new process with keys, but without an id of the group. */
+/** The verdict on a new process that has keys, but no replication id of the group; null if it is the group's. */
 function doubtAboutRestart(server: ServerFacts, group: GroupRecord, wasMaster: boolean): Verdict | null {
   const { dataset, record } = server;
   const unknown: Verdict = {
@@ -142,7 +142,7 @@ function doubtAboutRestart(server: ServerFacts, group: GroupRecord, wasMaster: b
   };
   if (record !== null && record.configFile !== dataset.configFile) return unknown;
   if (dataset.ids.length === 1 && !dataset.hasStartedEmpty && resemblesGroup(server, group)) return null;
-  // A template may list a former master, which this sentinel has never seen.
+  // A configuration template may list a former master, which this sentinel has never seen.
   const isFromTemplate =
     record === null && !dataset.hasStartedEmpty && dataset.configFile === group.masterConfigFile;
   if (!wasMaster && !isFromTemplate) return unknown;

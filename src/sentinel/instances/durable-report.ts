@@ -8,9 +8,8 @@ import { parsePort } from './address.js';
 import type { ListedReplica } from './info-report.js';
 
 /**
- * `leading`: a master that acknowledges writes. `standing`: it asks the members whether it may become master.
- * `not-leading`: a master that has been replaced, or has lost its members. `following`: a replica that counts.
- * `apart`: a replica that does not count.
+ * `leading`: a master that acknowledges writes. `standing`: a candidate in an election. `not-leading`: a master that has been replaced, or
+ * has lost its members. `following`: a replica with a link to its master. `apart`: a replica without one.
  */
 export type DurableState = 'leading' | 'standing' | 'not-leading' | 'following' | 'apart';
 
@@ -18,21 +17,21 @@ const STATES: readonly string[] = ['leading', 'standing', 'not-leading', 'follow
 
 export interface DurableReport extends DurableData {
   readonly state: DurableState;
-  /** The id of its group; empty if it is in none. */
+  /** The id of the server's group; empty if it is in none. */
   readonly group: string;
   /** How many replicas must have a write before it is acknowledged. */
   readonly acknowledgements: number;
-  /** The number in the group's record, while the server's setting is another one. */
+  /** The acknowledgements in the group's record, while the server's setting differs. */
   readonly recordedAcknowledgements?: number;
-  /** The number of the latest term in which it follows a master or leads. */
+  /** The number of the latest term in which the server follows a master or leads. */
   readonly term: number;
   /** How many members the group has; 0 if the server does not know. */
   readonly members: number;
   /** The members without the master, by the last record that the server has, and the replicas that wait for it to lead. */
   readonly replicas: readonly ListedReplica[];
-  /** How many members must answer before one of them may become master. */
+  /** How many members must respond before one of them may become master. */
   readonly answersNeeded: number;
-  /** Why it refused to become master the last time; empty if it did not. */
+  /** Why the server last refused to become master; empty if it did not. */
   readonly refusal: string;
 }
 
@@ -62,14 +61,14 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
 }
 
 /**
- * Whether a server's group has enough members to acknowledge writes. Servers that have come back empty begin a group of their own.
- * It stays smaller than that, unless more of them have lost their data than the first group survives.
+ * Whether a server's group has enough members to acknowledge writes. Servers that have come back empty found a group of their own. It stays
+ * smaller than that, unless more of them have lost their data than the first group survives.
  */
 export function isFormed(report: DurableReport | null): boolean {
   return report !== null && report.members > (report.recordedAcknowledgements ?? report.acknowledgements);
 }
 
-/** Whether a server has none of the writes that the group of another one has acknowledged, and no such writes of its own. */
+/** Whether a server has none of the writes that another server's group has acknowledged, and no acknowledged writes of its own. */
 export function isStrangerTo(report: DurableReport | null, other: DurableReport | null): boolean {
   return report !== null && report.group !== other?.group && !isFormed(report) && isFormed(other);
 }

@@ -1,4 +1,4 @@
-/** The address of an instance, whose host name may come to mean another IP address. */
+/** The address of an instance, whose host name may come to resolve to another IP address. */
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { InstanceAddress } from './address.js';
 import { STALE_NAME_MS } from './resolver.js';
@@ -17,7 +17,7 @@ interface AddressListener {
   unresolved(): void;
 }
 
-/** The time between two checks of a server's name, and what each monitored master adds to it. */
+/** The interval between two checks of a server's name, and what each monitored master adds to it. */
 const CHECK_GAP_MS = 5000;
 const CHECK_GAP_PER_MASTER_MS = 100;
 
@@ -52,7 +52,7 @@ export class FollowedAddress {
     return this.#address.ip !== '';
   }
 
-  /** Follows this name from now on. The former one may have led here only because a name server is behind. */
+  /** Tracks this host name from now on. The former one may have led here only because a name server is stale. */
   rename(host: string): void {
     if (!isNumericAddress(host)) this.#address = { ...this.#address, host };
   }
@@ -64,7 +64,10 @@ export class FollowedAddress {
     this.parts.resolve(address, (resolved) => this.takeAddress(resolved));
   }
 
-  /** A connection that was made with a stale answer may work, and lead to another server. Nothing in its replies shows that. */
+  /**
+   * Resolves the name again if that is due. A connection that was made with a stale DNS response may work and lead to another server, and
+   * nothing in its replies shows that.
+   */
   check(nowMs: number, connectedMs: number): void {
     const gapMs = CHECK_GAP_MS + this.parts.masterCount() * CHECK_GAP_PER_MASTER_MS;
     const lastMs = Math.max(connectedMs, this.#checkedMs);
@@ -73,7 +76,7 @@ export class FollowedAddress {
     this.parts.checkName(this.#address, () => this.lookUp());
   }
 
-  /** Later answers are ignored. */
+  /** Ignores the results of later look-ups. */
   close(): void {
     this.#isClosed = true;
   }

@@ -31,7 +31,7 @@ export interface InfoReport {
   readonly announced: boolean | null;
   /** This replica keeps its data, because its master has come back without them. */
   readonly refusesMaster: boolean;
-  /** It has never had the dataset of its master, and must not be promoted. */
+  /** The replica has never had the dataset of its master, and must not be promoted. */
   readonly isUnsynchronised: boolean;
   readonly dataset: DatasetReport;
   /** `availability-zone`; empty if the server has none. */

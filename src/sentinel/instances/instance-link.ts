@@ -1,11 +1,11 @@
 /**
  * The connections to one instance: a command connection, and for servers a subscription to hello messages.
  *
- * The link reconnects, sends PING and records the suspicion of the instance. Its owners decide what follows. A sentinel
- * that is known under several masters has one link with several owners. The link has no timer: the caller runs
- * {@link InstanceLink.runDue} at the time that {@link InstanceLink.nextDueMs} returns.
+ * The link reconnects, sends PING and records the suspicion of the instance. Its owners decide what follows. A sentinel that is known under
+ * several masters has one link with several owners. The link has no timer: the caller runs {@link InstanceLink.runDue} at the time that
+ * {@link InstanceLink.nextDueMs} returns.
  *
- * A link that has an IP address never waits for a look-up. It connects at once, and again if the name turns out to have moved.
+ * A link that has an IP address never waits for a look-up. It connects immediately, and again if the name turns out to have moved.
  */
 import { CommandLink, type ReplyCallback } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -41,7 +41,7 @@ export interface InstanceLinkOwner {
   helloReceived(payload: string): void;
 }
 
-/** `alive` also ends the silence: the instance is loading, or has lost its own master. */
+/** A reply to PING. `alive` also ends the silence: the instance is loading, or has lost its own master. */
 export type PingAnswer =
   | { readonly kind: 'pong' }
   | { readonly kind: 'alive' }
@@ -59,12 +59,12 @@ export interface LinkParts extends NameParts {
   readonly credentials: () => readonly string[] | null;
   /** The name of a command at this instance, which may have renamed it. */
   readonly commandName: (name: string) => string;
-  /** Calls back when what a command tells others is on disk. */
+  /** Calls back when the state that a command discloses is on disk. */
   readonly whenOnDisk: (discloses: Disclosure, send: () => void) => void;
   /** The connection's name in CLIENT LIST, without `-cmd` or `-pubsub`. */
   readonly clientName: string;
   readonly subscribes: boolean;
-  /** Each connection costs the instance milliseconds of its time. */
+  /** Whether connections use TLS, with which each one costs the instance milliseconds. */
   readonly usesTls: () => boolean;
 }
 
@@ -215,7 +215,9 @@ export class InstanceLink {
     return true;
   }
 
-  /** With many masters the system calls for single commands would take most of a failover's time. */
+  /**
+   * Batches the commands of one turn, because with many masters the system calls for single commands would take most of a failover's time.
+   */
   #corkForThisTurn(link: CommandLink): void {
     if (this.#corked === link) return;
     this.#corked = link;
@@ -274,8 +276,8 @@ export class InstanceLink {
   }
 
   /**
-   * The server has a new process, so a subscription to the former one is replaced. After a power failure it gets no reset,
-   * because it sends nothing.
+   * The server has a new process, so a subscription to the former one is replaced. After a power failure the subscription gets no TCP
+   * reset, because it sends nothing.
    */
   noteReboot(): void {
     const subscription = this.#subscription;
@@ -284,7 +286,10 @@ export class InstanceLink {
     this.#lost(subscription, null);
   }
 
-  /** For a new link to a server that is known to be down. With many masters its attempts would delay the other failovers. */
+  /**
+   * Delays the first attempt of a new link to a server that is known to be down. With many masters its attempts would delay the other
+   * failovers.
+   */
   expectFailure(): void {
     const waitMs = this.#sparingRetryMs();
     if (waitMs < this.#parts.periods.pingMs) return;
@@ -292,7 +297,9 @@ export class InstanceLink {
     this.#command.nextAttemptMs = this.#parts.clock.monotonicMs() + waitMs;
   }
 
-  /** For a new link to a replaced master. It takes writes from its restart until its correction, so the waits between attempts do not grow. */
+  /**
+   * Keeps the backoff of a new link to a replaced master short, because that server accepts writes from its restart until its correction.
+   */
   expectReturn(): void {
     this.#expectedBackUntilMs = this.#parts.clock.monotonicMs() + RETURN_WINDOW_MS;
   }
@@ -335,11 +342,11 @@ export class InstanceLink {
     return pingGapMs(periods, this.#shortestDownAfterMs(), masterCount() * PING_GAP_PER_MASTER_MS[role]);
   }
 
-  /** While connections to a server fail, attempts for one of the two are enough. */
+  /** Whether to keep the subscription open. While connections to a server fail, attempts for the command connection are enough. */
   get #needsSubscription(): boolean {
     if (!this.#parts.subscribes || this.address.ip === '') return false;
     if (this.#subscription.link !== null || this.isUp) return true;
-    // The first attempt after a loss is for both, unless many masters may be lost at once.
+    // The first attempt after a loss is for both connections, unless many masters may be lost simultaneously.
     return this.#command.failures <= (this.#parts.masterCount() > 1 ? 0 : 1);
   }
 
@@ -354,7 +361,7 @@ export class InstanceLink {
     if (this.target.isAwaited) return Infinity;
     if (channel.link === null) return channel.nextAttemptMs;
     if (channel.link.connected) return deadMs;
-    // A busy instance is slow to shake hands, and each new attempt would give it more work.
+    // A busy instance is slow to complete a handshake, and each new attempt would give it more work.
     const patienceMs = channel.link.isShakingHands ? this.#parts.periods.minLinkReconnectMs : 0;
     return channel.sinceMs + Math.max(CONNECT_TIMEOUT_MS, patienceMs);
   }
@@ -511,7 +518,7 @@ export class InstanceLink {
     this.#notifyOwners();
   }
 
-  /** The waits grow up to the ping period, and further if many suspected instances could take all CPU. */
+  /** Schedules the next attempt. The backoff grows up to the ping period, and further if many suspected instances could use up the CPU. */
   #planAttempt(channel: Channel): void {
     const quickMs = channel === this.#command ? this.#quickRetryMs(channel.sinceMs) : null;
     if (quickMs !== null) {
@@ -551,8 +558,8 @@ export class InstanceLink {
   }
 
   /**
-   * The first attempt is made at once. But a server that was promoted has closed all its connections, and with TLS its
-   * clients would wait until it has shaken hands with the sentinels. So these come a moment later.
+   * The first attempt is made immediately, except with TLS: a promoted server has closed all its connections, and its clients would wait
+   * behind the sentinels' handshakes. So the sentinels reconnect a moment later.
    */
   #firstWaitMs(): number {
     const { subscribes, usesTls } = this.#parts;

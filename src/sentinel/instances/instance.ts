@@ -47,10 +47,10 @@ export abstract class Instance implements InstanceLinkOwner {
   suspectedSinceMs: number | null = null;
   /** When the last suspicion began, ended or not; null if there never was one. */
   lastSuspectedMs: number | null = null;
-  /** When the last hello was sent to it; null if one is due at once. */
+  /** When the last hello was sent to the instance; null if one is due immediately. */
   lastHelloMs: number | null = null;
   scriptKillSent = false;
-  /** The error code of its last unacceptable reply to PING; empty after an acceptable one. */
+  /** The error code of the instance's last unacceptable reply to PING; empty after an acceptable one. */
   pingProblem = '';
 
   /** This instance with its precise type. */

@@ -10,7 +10,7 @@ import type { Sentinel } from '../sentinel.js';
 /** How many characters of this sentinel's id are in the names of its connections. */
 const CLIENT_NAME_ID_LENGTH = 8;
 
-/** The parts of the sentinel that links use. */
+/** The components of the sentinel that links use. */
 export type LinkContext = Pick<
   Sentinel,
   'config' | 'log' | 'masters' | 'myId' | 'network' | 'periods' | 'platform' | 'resolver' | 'store'

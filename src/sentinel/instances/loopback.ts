@@ -7,7 +7,10 @@ export function isLoopback({ host, ip }: InstanceAddress): boolean {
   return leadsToOwnMachine(ip === '' ? host : ip);
 }
 
-/** A connection within one machine has the same address at both ends. False while there is no connection. */
+/**
+ * Whether an instance is on another machine: a connection within one machine has the same address at both ends. False while there is no
+ * connection.
+ */
 export function isRemote({ address, link }: Pick<Instance, 'address' | 'link'>): boolean {
   return link.isUp && !isLoopback(address) && link.localAddress !== address.ip;
 }

@@ -26,7 +26,7 @@ import type { Periods } from '../periods.js';
 import type { Replica } from './replica.js';
 import { ServerInstance } from './server-instance.js';
 
-/** Replies of peers count for this many ask periods. */
+/** The failure reports of peers stay valid for this many periods of `ask-period`. */
 const ANSWER_VALIDITY_PERIODS = 5;
 /** A replica that has not replied for this many ping periods is not promoted. */
 const MAX_SILENT_PING_PERIODS = 5;
@@ -51,7 +51,7 @@ export class MonitoredMaster extends ServerInstance {
   history = new GroupHistory();
   /** The id of the durable group that this server was last seen to lead. */
   ledGroup: string | null = null;
-  /** The report that this server had given when it became the monitored master. It may be from before its promotion. */
+  /** This server's durable-group report from when it became the monitored master. It may be from before its promotion. */
   reportAsReplica: ServerInstance['durable'] = null;
 
   /** The peers that report the master as down. */
@@ -63,11 +63,11 @@ export class MonitoredMaster extends ServerInstance {
   /** The failover that this sentinel leads; null without one. */
   leadership: Leadership | null = null;
   stageSinceMs = 0;
-  /** Since when it has reported a durable group that is too small to acknowledge writes. */
+  /** Since when the master has reported a durable group that is too small to acknowledge writes. */
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */
   private followed: { readonly host: string; readonly port: number } | null = null;
-  /** Its `replica-priority`, while it reports the role of a replica. */
+  /** This server's `replica-priority`, while it reports the role of a replica. */
   private priority: number | null = null;
   /** The last published reason against a failover. Repetitions are not published. */
   publishedHold = '';
@@ -103,7 +103,7 @@ export class MonitoredMaster extends ServerInstance {
     return [this, ...this.replicas.values()];
   }
 
-  /** Its replicas resynchronize within a second of its restart, so the sentinel must be there first. */
+  /** A master's replicas resynchronize within a second of its restart, so the sentinel must be there first. */
   override get isRestartUrgent(): boolean {
     return this.watcher.hasGuards && !this.suspected && this.replicas.size > 0;
   }
@@ -117,12 +117,12 @@ export class MonitoredMaster extends ServerInstance {
     return this.watcher.hasGuards || this.isDownWhenRefused;
   }
 
-  /** Since when its port has refused connections; null if it does not, and without `down-when-refused`. */
+  /** Since when the master's port has refused connections; null if it does not, and without `down-when-refused`. */
   get refusedSinceMs(): number | null {
     return this.isDownWhenRefused ? this.link.refusals.sinceMs : null;
   }
 
-  /** Whether its process has died, by the refused connections and the replicas' INFO. */
+  /** Whether the master's process has died, by the refused connections and the replicas' INFO. */
   get verdict(): Verdict {
     const sinceMs = this.refusedSinceMs;
     if (sinceMs === null) return UNPROVEN;
@@ -158,9 +158,9 @@ export class MonitoredMaster extends ServerInstance {
   }
 
   /**
-   * Whether the servers have formed a durable group. A group with one member has acknowledged nothing that a replica could
-   * lack, for example while an operator switches durable mode on, one server after the other. A replica in durable
-   * mode that has never reached its master cannot tell. As master it would begin a second group.
+   * Whether the servers have formed a durable group. A group with one member has acknowledged nothing that a replica could lack, for
+   * example while an operator switches durable mode on, one server after the other. A replica in durable mode that has never reached its
+   * master cannot know the group, and counts as evidence of one, because as master it would found a second group.
    */
   get isDurable(): boolean {
     if (hasMembers(this.durable)) return true;
@@ -174,8 +174,8 @@ export class MonitoredMaster extends ServerInstance {
   }
 
   /**
-   * The replica that is the group's master already; null if there is none. An operator, a signal or a failover that was
-   * broken off can have made it master.
+   * The replica that is the group's master already; null if there is none. An operator, a signal or an interrupted failover can have made
+   * it master.
    */
   get successor(): Replica | null {
     return this.leadingReplica ?? this.plainSuccessor;
@@ -192,7 +192,7 @@ export class MonitoredMaster extends ServerInstance {
     return null;
   }
 
-  /** Whether this server answers as a replica of a server of its plain group that is down, and has more data than the others. */
+  /** Whether this server responds as a replica of a server of its non-durable group that is down, and has more data than the others. */
   isBestReplica(nowMs: number): boolean {
     if (this.isDurable || !this.mayBePromoted(nowMs)) return false;
     const replicas = [...this.replicas.values()];
@@ -232,7 +232,7 @@ export class MonitoredMaster extends ServerInstance {
     return latest;
   }
 
-  /** This sentinel lacks the master's answer, and the others may reach it. Its group may have formed since its last report. */
+  /** This sentinel lacks the master's response, and the others may reach it. Its group may have formed since its last report. */
   get mayHaveNews(): boolean {
     return (this.infoAsked > 0 || !this.link.isUp) && !this.agreement.holds;
   }
@@ -267,7 +267,7 @@ export class MonitoredMaster extends ServerInstance {
   private isReplacedIn(term: number): boolean {
     const { durable, leadingTerm } = this;
     if (durable === null) return this.suspected;
-    // A server that has answered its successor reports the same term. So did this one as a replica of its predecessor.
+    // A server that has voted for its successor reports the same term. So did this one as a replica of its predecessor.
     return leadingTerm === null && durable !== this.reportAsReplica
       ? term >= durable.term
       : term > durable.term;
@@ -278,7 +278,10 @@ export class MonitoredMaster extends ServerInstance {
     return this.history.holders.size > 0;
   }
 
-  /** A loss of data needs no agreement, because it is no matter of one sentinel's view, and stock sentinels do not see it. */
+  /**
+   * Whether the master is ODOWN or has lost its data. A loss of data needs no agreement, because it does not depend on one sentinel's view,
+   * and stock sentinels do not see it.
+   */
   get hasFailed(): boolean {
     return this.agreement.holds || (this.hasLostData && this.watcher.hasGuards);
   }
@@ -293,7 +296,7 @@ export class MonitoredMaster extends ServerInstance {
     return this.listedReplicas.some(({ host, port }) => host === address.host && port === address.port);
   }
 
-  /** The replica with this host comes first, because another one may only have a stale IP address. */
+  /** Finds the replica at an address. One with the same host is preferred, because another one may only have a stale IP address. */
   findReplica(address: InstanceAddress): Replica | null {
     let found: Replica | null = null;
     for (const replica of this.replicas.values()) {
@@ -331,7 +334,7 @@ export class MonitoredMaster extends ServerInstance {
     this.followed = host === null || port === null ? null : { host, port };
   }
 
-  /** When the master becomes suspected: by silence, by a wrong role, after a restart, or at once if it has died or lost its data. */
+  /** When the master becomes suspected: by silence, by a wrong role, after a restart, or immediately if it has died or lost its data. */
   override suspicionDueMs(): number | null {
     if (this.hasLostData) return 0;
     if (this.isOnlyUnresolved) return null;
@@ -343,7 +346,10 @@ export class MonitoredMaster extends ServerInstance {
     );
   }
 
-  /** An empty server in the place of a durable master does not know of the group while the replicas cannot reach it. */
+  /**
+   * When an empty server that has replaced a durable master becomes suspected. It does not know of the group while the replicas cannot
+   * reach it.
+   */
   private strangerDueMs(): number | null {
     const sinceMs = this.unformedSinceMs;
     if (sinceMs === null) return null;
@@ -395,7 +401,7 @@ export class MonitoredMaster extends ServerInstance {
     };
   }
 
-  /** The master's address for clients and peers, for a message that tells it. */
+  /** The master's address for clients and peers, for a message that discloses it. */
   get disclosedConfiguration(): DisclosedConfiguration {
     return { master: this.name, address: this.currentAddress, epoch: this.configEpoch };
   }
@@ -409,7 +415,7 @@ export class MonitoredMaster extends ServerInstance {
       port,
     });
     const replicas = [...this.replicas.values()].map((replica) =>
-      // The file names the promoted replica as master, so the old master takes its place in the list of replicas.
+      // The file names the promoted replica as master, so the old master replaces it in the list of replicas.
       known(replica.address === address ? this.address : replica.address),
     );
     return {

@@ -28,21 +28,21 @@ export class Peer extends Instance {
 
   protocol: Protocol = 'unknown';
   trust: PeerTrust = 'assumed';
-  /** It was unverified before this sentinel restarted, and the servers have not been asked since. */
+  /** The peer was unverified before this sentinel restarted, and the servers have not been queried about it since. */
   isCheckDue = false;
-  /** Since when no hello has named another address for its id. */
+  /** Since when no hello has named another address for the peer's id. */
   undisputedSinceMs: number;
   lastHelloReceivedMs: number;
-  /** When it was last asked about the master; null if not asked during this suspicion. */
+  /** When the peer was last queried about the master; null if it was not during this suspicion. */
   askedMs: number | null = null;
-  /** A reply is pending. */
+  /** A reply to a down query is pending. */
   asking = false;
-  /** It has asked this sentinel, so its own opinion may have changed: ask it soon. */
+  /** The peer has queried this sentinel, so its own opinion may have changed, and it is queried soon. */
   prompted = false;
-  /** When it last replied. */
+  /** When the peer last replied to a down query. */
   answeredMs: number | null = null;
   vote: Vote = { epoch: NO_EPOCH, candidate: null };
-  /** The `run_id` of the process that has last answered at this address, and the place of that answer among all of them. */
+  /** The `run_id` of the process that last responded at this address, and the sequence number of that response among all peers'. */
   process: { readonly id: string; readonly order: number } | null = null;
 
   constructor(master: MonitoredMaster, link: InstanceLink, runId: NodeId, nowMs: number) {
@@ -69,8 +69,8 @@ export class Peer extends Instance {
   }
 
   /**
-   * The id under which its reports and votes count. One sentinel can answer for two peers: at its old and its new address, or
-   * at the address of a peer that is gone. It then counts as the peer for which it has answered first.
+   * The id under which the peer's reports and votes count. One sentinel can respond for two peers: at its old and its new address, or at
+   * the address of a peer that is gone. It then counts as the peer for which it responded first.
    */
   get countedId(): NodeId {
     if (this.process === null) return this.runId;

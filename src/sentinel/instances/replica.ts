@@ -22,9 +22,9 @@ export class Replica extends ServerInstance {
 
   priority = DEFAULT_PRIORITY;
   announced = true;
-  /** Its `availability-zone`; empty if it has none. */
+  /** The replica's `availability-zone`; empty if it has none. */
   zone = '';
-  /** The master that it reports; empty while unknown. */
+  /** The master that the replica reports; empty while unknown. */
   masterHost = '';
   masterPort = 0;
   masterSinceMs: number;
@@ -32,23 +32,23 @@ export class Replica extends ServerInstance {
   masterLinkDownMs = 0;
   private isSynchronising = false;
   private isUnsynchronised = false;
-  /** It was the master until a failover, and has not reported the role replica since. */
+  /** The server was the master until a failover, and has not reported the role replica since. */
   isFormerMaster = false;
   private reportsRefusal = false;
-  /** It was replaced as master because it had come back empty, and has not followed the new one yet. */
+  /** The server was replaced as master because it had come back empty, and has not followed the new one yet. */
   cameBackEmpty = false;
-  /** Whose data it has, by its last INFO. */
+  /** Whose data the replica has, by its last INFO. */
   verdict: Verdict = CURRENT;
-  /** Its ids or its master show that it is the group's. */
+  /** The replica's ids or its master show that it is the group's. */
   isProven = false;
-  /** As in {@link ReplicaFacts}. */
+  /** The generation of the replica's data, as in {@link ReplicaFacts}. */
   dataGeneration = 1;
-  /** The replication id that it has last reported as a master. */
+  /** The replication id that the server last reported as a master. */
   private idAsMaster: string | null = null;
-  /** Its last refusal to be promoted. */
+  /** The replica's last refusal to be promoted. */
   promotionRefused: { readonly atMs: number; readonly text: string; readonly isOnlyBehind: boolean } | null =
     null;
-  /** When this sentinel last ordered it to follow the master; null for never. */
+  /** When this sentinel last told the replica to follow the master; null for never. */
   lastCorrectedMs: number | null = null;
 
   constructor(master: MonitoredMaster, link: InstanceLink, nowMs: number) {
@@ -70,7 +70,7 @@ export class Replica extends ServerInstance {
     return this.reportedRole === 'replica' && isAddress(address, this.masterHost, this.masterPort);
   }
 
-  /** The master lists it, but it names another host than this sentinel knows for any server of the group. */
+  /** The master lists this replica, but the replica names another host than this sentinel knows for any server of the group. */
   get followsMasterUnderAlias(): boolean {
     const { master, masterHost, masterPort } = this;
     const isLinked = this.reportedRole === 'replica' && (this.masterLinkUp || this.isSynchronising);
@@ -79,7 +79,10 @@ export class Replica extends ServerInstance {
     return hasMastersData && master.findServer(addressOf(masterHost, masterPort)) === null;
   }
 
-  /** A former master stays known by its loopback address, and is found again by its real one. It could be told to follow itself. */
+  /**
+   * Whether this entry duplicates another server. A former master stays known by its loopback address, and is found again by its real one.
+   * It could be told to follow itself.
+   */
   get isLoopbackDuplicate(): boolean {
     const { master, runId } = this;
     if (runId === '' || !isLoopback(this.address) || master.lists(this.address)) return false;
@@ -97,7 +100,7 @@ export class Replica extends ServerInstance {
     );
   }
 
-  /** It was a second master, and follows a server that has continued its history. That one is a second master now. */
+  /** The server was a second master, and now follows a server that has continued its history, which is a second master in turn. */
   get hasHandedOver(): boolean {
     const { master } = this;
     const [id, formerId] = this.replicationIds;
@@ -110,7 +113,7 @@ export class Replica extends ServerInstance {
     return this.reportsRefusal && !this.suspected && this.follows(this.master.address);
   }
 
-  /** Its next INFO will show whose data it has. */
+  /** The replica's next INFO will show whose data it has. */
   get isAwaited(): boolean {
     return this.watcher.hasGuards && (this.identifiedSinceMs === null || this.verdict.kind === 'pending');
   }
@@ -120,7 +123,7 @@ export class Replica extends ServerInstance {
     return this.verdict.kind === 'foreign' || this.verdict.kind === 'unknown';
   }
 
-  /** What it has said about its link to the master, in INFO that was asked for at `sinceMs` or later. */
+  /** What the replica has reported about its link to the master, in INFO that was requested at `sinceMs` or later. */
   testimony(sinceMs: number): Testimony {
     if (this.suspected) return 'none';
     if (this.infoAsOfMs === null || this.infoAsOfMs < sinceMs) return this.link.isUp ? 'awaited' : 'none';
@@ -161,7 +164,10 @@ export class Replica extends ServerInstance {
     return this.isOutsider ? 0 : super.suspicionDueMs();
   }
 
-  /** A busy sentinel may be late with its PING. Unless the replica refuses PING, a reply to INFO is a sign of life too. */
+  /**
+   * When the replica last responded. A busy sentinel may be late with its PING, so a reply to INFO counts too, unless the replica rejects
+   * PING.
+   */
   private lastSignMs(awaitsOrder: boolean): number {
     const { lastSignMs } = this.link.suspicion;
     return this.pingProblem === '' || awaitsOrder
@@ -170,13 +176,13 @@ export class Replica extends ServerInstance {
   }
 
   /**
-   * The facts for the choice among replicas. A refusal to be promoted counts for `memoryMs`.
-   * @param acceptsLoss a former master that cannot win its election refuses PING, and may have the most data
+   * The facts for replica selection. A refusal to be promoted counts for `memoryMs`.
+   * @param acceptsLoss a former master that cannot win its election rejects PING, and may have the most data
    */
   facts(nowMs: number, memoryMs: number, acceptsLoss = false): ReplicaFacts {
     const awaitsOrder = acceptsLoss && this.pingProblem === 'NOTLEADING' && this.link.isUp;
-    // A replica that was behind may catch up at any moment, so the sentinel asks it again. While a durable group is still
-    // forming, sentinels do not pause between attempts. There the refusal counts, or they would begin epochs without end.
+    // A replica that was behind may catch up at any moment, so the sentinel tries it again. While a durable group is still forming,
+    // sentinels do not pause between attempts. There the refusal counts, or they would start epochs without end.
     const isAskedAgain =
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
     const refused = isAskedAgain ? null : this.promotionRefused;
@@ -217,7 +223,7 @@ export class Replica extends ServerInstance {
   private historyProblem(acceptsLoss: boolean): string | null {
     const { verdict, master } = this;
     const { holders } = master.history;
-    // When the master has lost the data, a stale copy is better than none.
+    // When the master has lost the data, a stale replica is better than none.
     const isLastCopy =
       holders.has(this) &&
       ![...holders].some((other) => other.verdict.kind === 'current' && other.priority !== 0);

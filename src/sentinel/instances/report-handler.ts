@@ -1,6 +1,6 @@
 /**
- * Asks servers for INFO and acts on the replies: finds replicas, follows promotions and reconfigurations, and corrects
- * replicas that follow the wrong master.
+ * Requests INFO from servers and acts on the replies: finds replicas, follows promotions and reconfigurations, and corrects replicas that
+ * follow the wrong master.
  */
 import type { Reply } from '../../client/reply.js';
 import { nextQuestionMs } from '../../failover/early-suspicion.js';
@@ -29,7 +29,7 @@ const SOON_MS = 40;
 
 type Server = MonitoredMaster | Replica;
 
-/** The parts of the sentinel that the handling of INFO uses. */
+/** The components of the sentinel that the handling of INFO uses. */
 export type ReportContext = Pick<
   Sentinel,
   | 'addReplica'
@@ -56,32 +56,32 @@ export class ReportHandler {
 
   constructor(private readonly sentinel: ReportContext) {}
 
-  /** Asks for INFO if that is due. */
+  /** Requests INFO if that is due. */
   runDue(server: Server, nowMs: number): void {
     const dueMs = this.dueMs(server);
     if (dueMs !== null && nowMs >= dueMs) this.ask(server);
   }
 
-  /** When to ask next; null while a reply is pending or no command can be sent. */
+  /** When to request INFO next; null while a reply is pending or no command can be sent. */
   dueMs(server: Server): number | null {
     if (!server.link.isUp || server.infoAsked > 0 || server.link.isOverloaded) return null;
     if (server.infoRefusedMs !== null) return server.infoRefusedMs + URGENT_INFO_MS;
     if (server.infoAtMs === null) return -Infinity;
-    // A durable server tells of its changes only to the subscribers of that moment.
+    // A durable server announces its changes only to current subscribers, so INFO from before the subscription may be outdated.
     if (server.durable !== null && server.infoAskedMs < server.link.subscribedSinceMs) return -Infinity;
     const dueMs = Math.min(server.infoAtMs + this.#periodMs(server), server.infoWantedMs);
     if (!(server instanceof Replica)) return dueMs;
     return Math.min(dueMs, this.#correctionDueMs(server) ?? Infinity, this.#testimonyDueMs(server));
   }
 
-  /** When to ask a replica about its link to a master that refuses connections. */
+  /** When to query a replica about its link to a master that refuses connections. */
   #testimonyDueMs({ master, infoAskedMs, infoAtMs }: Replica): number {
     const sinceMs = master.refusedSinceMs;
     if (sinceMs === null || master.suspected) return Infinity;
     return infoAskedMs < sinceMs ? sinceMs : nextQuestionMs(sinceMs, Math.max(infoAskedMs, infoAtMs ?? 0));
   }
 
-  /** Asks now, even if a reply is pending: only the reply to this question is certain to be new. */
+  /** Requests INFO now, even if a reply is pending: only the reply to this request is certain to be new. */
   ask(server: Server): void {
     const askedMs = this.sentinel.nowMs();
     const { link } = server;
@@ -96,20 +96,20 @@ export class ReportHandler {
     server.infoWantedMs = Infinity;
   }
 
-  /** Asks unless the server has been asked at that time or later. */
+  /** Requests INFO unless it was already requested at `sinceMs` or later. */
   askSince(server: Server, sinceMs: number): void {
     if (server.infoAskedMs < sinceMs) this.ask(server);
   }
 
-  /** Asks a moment later. The servers of a durable group have work to do between a promotion and the first write. */
+  /** Requests INFO a moment later, because the servers of a durable group have work to do between a promotion and the first write. */
   askSoon(server: Server): void {
     server.infoWantedMs = Math.min(server.infoWantedMs, this.sentinel.nowMs() + SOON_MS);
     this.sentinel.rearm(server);
   }
 
   /**
-   * Asks all servers of a group, because its roles have changed. While the master is down, that is most likely the work of a
-   * leader, which tells of it.
+   * Requests INFO from all servers of a group, because its roles have changed. While the master is down, that is most likely the work of a
+   * failover leader, which announces it.
    */
   askAll(master: MonitoredMaster): void {
     const nowMs = this.sentinel.nowMs();
@@ -209,7 +209,7 @@ export class ReportHandler {
       replica.follows(master.address) ||
       (isFormed(replica.durable) && replica.durable?.group === master.durable?.group);
     if (master.suspected && isOfGroup) this.#findMembers(master, replica);
-    // A replaced master may have got a replica of which it could tell no sentinel.
+    // A replaced master may have got a replica that it could report to no sentinel.
     if (replica.hasHandedOver && !master.isDurable && !replica.isOutsider)
       this.sentinel.addReplica(
         master,
@@ -221,7 +221,7 @@ export class ReportHandler {
     this.#logOutlook(master);
   }
 
-  /** Finds the server to which the master has handed over, if that replica had joined after the master's last INFO. */
+  /** Finds the server to which the master has switched over, if that replica had joined after the master's last INFO. */
   #findSuccessor(
     master: MonitoredMaster,
     report: InfoReport,
@@ -229,15 +229,15 @@ export class ReportHandler {
   ): void {
     const { masterHost: host, masterPort: port } = report;
     if (host === null || port === null || !isStillInGroup(master, report, roleBefore)) return;
-    // A durable master tells of its hand-over before the link is up, and may end before the next INFO.
+    // A durable master announces its switchover before the link is up, and may exit before the next INFO.
     this.#findMembers(master, master);
     if (report.masterLinkUp === true && !isAddress(master.address, host, port))
       this.sentinel.addReplica(master, this.sentinel.resolver.known(host, port), true);
   }
 
   /**
-   * Finds the members of a durable group that a lost master had not told of. One of them can be the only one that has all
-   * acknowledged writes.
+   * Finds the members of a durable group that a lost master had not reported. One of them can be the only one that has all acknowledged
+   * writes.
    */
   #findMembers(master: MonitoredMaster, { durable }: Server): void {
     for (const { host, port } of durable?.replicas ?? []) {
@@ -246,7 +246,7 @@ export class ReportHandler {
     }
   }
 
-  /** Tells the operator of a durable group when its master's loss would stop it, and when that is over. */
+  /** Logs for the operator of a durable group when its master's loss would stop it, and when that is over. */
   #logOutlook(master: MonitoredMaster): void {
     if (master.suspected || master.failoverInProgress) return;
     const outlook = this.sentinel.failovers.outlook(master);
@@ -294,7 +294,7 @@ export class ReportHandler {
     const nowMs = this.sentinel.nowMs();
     const facts = this.#correctionFacts(replica, nowMs);
     const correction = correctionFor(facts);
-    // An overdue correction waits for the regular INFO: the master has not reported, or the replica refused the order.
+    // An overdue correction waits for the regular INFO: the master has not reported, or the replica refused the command.
     return correction === null || correction.fromMs < nowMs ? null : correction.fromMs + 1;
   }
 
@@ -349,15 +349,15 @@ function isStillInGroup(
 ): boolean {
   const group = master.durable?.group;
   if (master.isDurable && group === master.ledGroup) return true;
-  // This sentinel has started after the change, or the group has a new id because the mode was off for a moment.
-  // When it suspects the master, the replicas that run have told their group.
+  // This sentinel has started after the change, or the group has a new id because durable mode was off for a moment. When it suspects the
+  // master, the running replicas have reported their group.
   if (master.isDurable)
     return (
       master.suspected &&
       isFormed(master.durable) &&
       [...master.replicas.values()].every(({ durable }) => !isFormed(durable) || durable?.group === group)
     );
-  // A full synchronisation leaves no former id. A master takes a new id when its first replica comes, so that id may be unknown.
+  // A full synchronisation leaves no former id. A master gets a new id when its first replica connects, so that id may be unknown.
   const formerId = report.dataset.ids.at(1);
   return formerId !== undefined && (roleBefore === 'master' || master.history.lineage.has(formerId));
 }

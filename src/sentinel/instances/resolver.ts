@@ -8,7 +8,7 @@ import type { SentinelOptions } from '../configuration/configuration.js';
 /** Peers can send any number of names. Beyond this number the oldest one is forgotten. */
 const MAX_NAMES = 10_000;
 const MOST_CHECKED_NAMES = 30;
-/** For this time a name server may give the former address of a machine. */
+/** For this long a name server may return the former address of a machine. */
 export const STALE_NAME_MS = 300_000;
 
 interface LastLookUp {
@@ -43,7 +43,7 @@ export class Resolver {
     return this.#last.get(host)?.hasSeveralIps === true ? host : ip;
   }
 
-  /** Calls back with the resolved address, at once for an IP address; with null if the name has never resolved. */
+  /** Calls back with the resolved address, immediately for an IP address; with null if the name has never resolved. */
   resolve(address: InstanceAddress, callback: (resolved: InstanceAddress | null) => void): void {
     const { host } = address;
     if (isNumericAddress(host)) {
@@ -62,7 +62,7 @@ export class Resolver {
     });
   }
 
-  /** Calls back if the name no longer has this IP address. A failure is not noted, because the address still works. */
+  /** Calls back if the name no longer has this IP address. A failure is not recorded, because the address still works. */
   checkName({ host, ip }: InstanceAddress, onMoved: () => void): void {
     if (isNumericAddress(host) || !this.options.resolveHostnames) return;
     this.network.resolve(host, (error, _first, _isLastKnown, ips) => {
@@ -70,12 +70,15 @@ export class Resolver {
     });
   }
 
-  /** Whether other processes are told the name. One that does not resolve is of no use to those that never knew it. */
+  /** Whether the host name is announced to other processes. One that does not resolve is of no use to those that never knew it. */
   announcesName({ host }: InstanceAddress): boolean {
     return this.options.announceHostnames && !this.isFailing(host);
   }
 
-  /** The links to healthy servers note no failed look-ups. But a failover must know whether their names resolve too. */
+  /**
+   * Resolves the other names after one has failed. The links to healthy servers record no failed look-ups, but a failover must know whether
+   * their names resolve too.
+   */
   #checkOthers(failing: string): void {
     const others = [...this.#last].filter(([host, { hasFailed }]) => host !== failing && !hasFailed);
     for (const [host] of others.slice(-MOST_CHECKED_NAMES)) {

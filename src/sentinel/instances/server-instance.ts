@@ -15,14 +15,14 @@ export abstract class ServerInstance extends Instance {
   /** The last INFO reply; empty before the first one. */
   infoText = '';
   infoAtMs: number | null = null;
-  /** When the last answered INFO was asked for. The reply describes the server at that time or later. */
+  /** When the last INFO that got a reply was requested. The reply describes the server at that time or later. */
   infoAsOfMs: number | null = null;
-  /** The number of pending INFO replies, and when the last one was asked for. */
+  /** The number of pending INFO replies, and when the last one was requested. */
   infoAsked = 0;
   infoAskedMs = -Infinity;
-  /** When the last reply to INFO came, if it was an error. The next question waits, or it would flood the server. */
+  /** When the last reply to INFO came, if it was an error. The next request waits, or it would flood the server. */
   infoRefusedMs: number | null = null;
-  /** When to ask for INFO before the period is over. */
+  /** When to request INFO before the period is over. */
   infoWantedMs = Infinity;
   /** The number of INFO replies received so far. */
   reportNumber = 0;
@@ -31,12 +31,12 @@ export abstract class ServerInstance extends Instance {
   reportedRoleSinceMs: number;
   /** When the server was found restarted; null once it has replied PONG since. */
   rebootedSinceMs: number | null = null;
-  /** Its replication offset. */
+  /** The server's replication offset. */
   offset = 0n;
-  /** Its part in a durable group; null if it is not in durable mode. */
+  /** The server's state in a durable group; null if it is not in durable mode. */
   durable: DurableReport | null = null;
   dataset: DatasetReport | null = null;
-  /** The replicas in its last INFO. */
+  /** The replicas in the server's last INFO. */
   listedReplicas: InfoReport['replicas'] = [];
   /** When the first INFO on the present connection came; null before that, when another process may have the address. */
   identifiedSinceMs: number | null = null;
@@ -54,13 +54,13 @@ export abstract class ServerInstance extends Instance {
     return this.dataset?.ids ?? [];
   }
 
-  /** The term in which it leads a durable group; null if it leads none. */
+  /** The term in which the server leads a durable group; null if it leads none. */
   get leadingTerm(): number | null {
     const { durable, reportedRole } = this;
     return durable !== null && durable.state === 'leading' && reportedRole === 'master' ? durable.term : null;
   }
 
-  /** Takes the fields that both roles have. */
+  /** Applies the INFO fields that both roles have. */
   protected takeReport(report: InfoReport, text: string, askedMs: number, nowMs: number): void {
     this.infoText = text;
     this.infoAtMs = nowMs;

@@ -9,7 +9,7 @@ import { listAt } from './each-command-once.js';
 export function checkAbandonedWrites(scene: Scene): void {
   if (!('hasImpatientClients' in scene.plan)) return;
   const dropped: { readonly key: string; readonly number: number }[] = [];
-  /** Their writes may return with their files. */
+  /** The servers that have exited. Their writes may come back with their files. */
   const ended: DataService[] = [];
   scene.on('ending', ({ dataService }) => dataService !== null && ended.push(dataService));
   scene.on('abandoned', (key, number) => {

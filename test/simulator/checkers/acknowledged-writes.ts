@@ -23,7 +23,7 @@ export function checkAcknowledgedWrites(scene: Scene): void {
           .filter((each) => scene.histories.includes(present, each));
         if (past.length === 0) continue;
         const place = past.reduce((a, b) => (b.offset > a.offset ? b : a));
-        // Moving a slot deletes its keys at the source. migrated-keys.ts checks that the target has taken them.
+        // Moving a slot deletes its keys at the source. migrated-keys.ts checks that the target has imported them.
         if (place.isRemoval) continue;
         const { flushes } = scene.histories;
         isFlushed = flushes.some(

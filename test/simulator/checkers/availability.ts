@@ -1,9 +1,9 @@
 /**
- * A group that could serve does so, without an operator who accepts a loss.
+ * A group that is able to serve does so, without an operator who accepts a loss.
  *
- * A group could serve when the faults have ended, apart from a trial that it promises to survive. If more servers of a durable
- * group have stopped at once than it survives, all of its members must be back with their files. Then clients write again within
- * the limit, in each hash slot that they use.
+ * A group is able to serve when all faults have ended, except for a trial that it guarantees to survive. If more servers of a durable group
+ * have stopped together than it tolerates, all of its members must be back with their files. Clients must then be able to write within the
+ * time limit, in each hash slot that they use.
  */
 import type { AnyPlan } from '../plan/plan.js';
 import { groupOf } from '../plan/server-names.js';
@@ -19,7 +19,7 @@ const LIMIT_MS = 60_000;
 const FAILED_WRITES = 5;
 
 export function checkAvailability(scene: Scene): void {
-  // majority-serves.ts demands more.
+  // Under `vedette serve` majority-serves.ts checks a stricter rule.
   if (scene.machines !== null) return;
   const limitMs = limitOf(scene.plan);
   /** By hash tag: the time of the last acknowledged write. */

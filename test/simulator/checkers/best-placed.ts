@@ -1,6 +1,6 @@
 /**
- * With `cluster-election-delay fast` a replica is not elected in the first second after the failure of its master if
- * it knew, when it asked for votes, that another working replica has more data. That one would win in this time.
+ * Rule `best-placed`: with `cluster-election-delay fast` a replica is not elected in the first second after its master's failure if it
+ * knew, when it requested votes, that another working replica has more data. The other replica would win in that time.
  */
 import type { Cluster } from '../../../src/cluster/cluster.js';
 import type { Scene } from '../run/scene.js';
@@ -15,7 +15,7 @@ export function checkBestPlaced(scene: Scene): void {
   if (plan.durability !== undefined) return;
   /** By name of a replica: when its master was last seen working. */
   const workedMs = new Map<string, number>();
-  /** By name of a replica: why it should not have asked for votes the last time; null: it was right. */
+  /** By replica name: why the replica's last vote request was wrong; null if it was justified. */
   const objections = new Map<string, string | null>();
   scene.on('turn', ({ name }, { cluster }) => {
     if (cluster?.view.myself.master?.health !== 'failed') workedMs.set(name, scene.world.nowMs);

@@ -22,8 +22,8 @@ export function checkBestReplica(scene: Scene): void {
     const sentinel = member.sentinelService?.sentinel;
     const master = sentinel?.masters.get(MASTER_NAME);
     if (sentinel === undefined || master === undefined) return;
-    // After a hand-over the leader has no choice: the successor is the master already, and has all writes of the monitored one.
-    // A greater offset elsewhere belongs to a history that the group had left before.
+    // After a switchover the leader has no choice: the successor is already the master, and has all writes of the monitored master. A
+    // greater offset elsewhere belongs to a history that the group had abandoned before.
     const [former, successor] = [event.master.host, event.peer.host].map((host) => scene.world.nameOf(host));
     if (event.reasons === HAS_TAKEN_OVER && successions.has(`${former} ${successor}`)) return;
     const nowMs = sentinel.nowMs();
@@ -64,7 +64,9 @@ function isAsGood(other: ReplicaFacts, chosen: ReplicaFacts, maxMasterLinkDownMs
   );
 }
 
-/** The pairs `former successor` in which a server went from master to the replica of one that is a master. The servers show that, not a sentinel. */
+/**
+ * The pairs `former successor` in which a master became the replica of another master. They are read from the servers, not from a sentinel.
+ */
 function followSuccessions(scene: Scene): ReadonlySet<string> {
   const successions = new Set<string>();
   /** By server: the host that it followed at its last turn; null: it was a master. */

@@ -1,4 +1,4 @@
-/** When the switch-on of durable mode has left two groups, sentinels stay with the one of their master. */
+/** If enabling durable mode has created two durable groups, the sentinels stay with the group of their master. */
 import { hasFormed } from '../../../src/failover/durable/quorum.js';
 import type { Scene } from '../run/scene.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';

@@ -1,9 +1,8 @@
 /**
- * A server that has shut down in order starts again with exactly the dataset that it had, if it has a log or was to save a
- * snapshot. That holds whatever the server was doing when the order came.
+ * After a graceful shutdown a server restarts with exactly the dataset that it had, if it has an AOF or was to save a snapshot. This holds
+ * whatever the server was doing when the shutdown was requested.
  *
- * FORCE allows the final save to fail, so nothing is promised with it. Keys that expire are left out, because they may
- * expire in between.
+ * FORCE allows the final save to fail, so it guarantees nothing. Keys with a TTL are ignored, because they may expire in between.
  */
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import type { ShutdownOptions } from '../../../src/engine/server/shutdown.js';
@@ -13,7 +12,7 @@ import { digestOfLasting } from './dataset-digest.js';
 interface Order extends ShutdownOptions {
   /** Whether the server has been a replica without a link since the final work began. It may have been a master at first. */
   wasSynchronising: boolean;
-  /** The settings when the final work began. One that comes during that work is too late. */
+  /** The settings when the shutdown's final work began. A change during that work has no effect on it. */
   readonly hadSavePoints: boolean;
   readonly hadLog: boolean;
 }
@@ -50,7 +49,7 @@ export function checkCleanShutdown(scene: Scene): void {
     expected.set(name, { digest: digestOfLasting(keyspace.databases), isLogged: config.values.appendonly });
   });
   scene.on('files-lost', (name, which) => which === 'all' && expected.delete(name));
-  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  // The rules `returned-data` and `durable-writes` check a server that rewinds its AOF.
   scene.on('rewinding', ({ name }) => expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const expectation = expected.get(name);
@@ -71,7 +70,7 @@ function keepsDataset(
 ): boolean {
   const { config, persistenceStatus } = server;
   if (force || persistenceStatus.loading !== null || config.values.appendonly !== hadLog) return false;
-  // A snapshot that arrives during the last fsync comes too late. The former log stays, as if the server had exited at once.
+  // A snapshot that arrives during the last fsync comes too late. The former AOF stays, as if the server had exited immediately.
   if (wasSynchronising && config.values.appendonly && !persistence.aof.isComplete) return false;
   // As in Redis, a log that cannot be written does not stop a shutdown.
   if (config.values.appendonly) return persistenceStatus.aofLastWriteOk;

@@ -1,10 +1,10 @@
 /**
- * Under `vedette serve` a listed member loses its vote only to another server of its name, or because the operator has taken it off
- * the lists of two members at least. Then all members of the new list have their votes already. A new member whose own list lacks it
- * may hold its vote meanwhile, but the record must go on listing it, so that it gets the vote back.
+ * Under `vedette serve` a listed member loses its vote only to another server with the same name, or because the operator has removed it
+ * from the member lists of at least two members. In that case all members of the new list already have their votes. A new member whose
+ * local list lacks the member may hold its vote meanwhile, but the group record must still list the member, so that it gets the vote back.
  *
- * With `--shards` the layout decides instead of the lists: a server loses its vote only after the layout has replaced it. If the
- * operator takes that back, the shard may still carry out exactly the former layout, because the servers learn of the new one later.
+ * With `--shards` the layout decides instead of the lists: a server loses its vote only after the layout has replaced it. If the operator
+ * reverts that change, the shard may still apply exactly the former layout, because the servers learn of the new one later.
  */
 import { hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
 import { parseMemberName, serverName } from '../../../src/member/model/member-list.js';

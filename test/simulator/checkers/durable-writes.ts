@@ -1,9 +1,9 @@
 /**
- * In a durable group no acknowledged write is lost: every server that begins a term as master has all writes that clients got an
- * OK for before, and the masters at the end have all of them.
+ * A durable group loses no acknowledged write: every server that begins a term as master has all writes that were acknowledged before, and
+ * the final masters have all of them.
  *
- * If more nodes have lost their data at once than the servers promise to survive, only those writes count that another
- * server of the group still has, unless they have been in another shard since. Nothing counts for a master for which the operator has accepted the loss of writes.
+ * If more nodes have lost their data together than the group tolerates, only the writes that another server of the group still has are
+ * required, unless they have been in another shard since. No write is required of a master for which the operator has accepted a loss.
  *
  * Under `vedette serve` only the writes of serve/excused-losses.ts may be missing.
  */

@@ -24,7 +24,7 @@ import type { SimulatedMember } from '../world/simulated-member.js';
 
 export function checkEachCommandOnce(scene: Scene): void {
   if (!('proxyClients' in scene.plan)) return;
-  /** By list: the commands that have their replies. The index is the number less one. */
+  /** By list: the commands that have a reply. The index is the command's number minus one. */
   const answered = new Map<string, ProxiedCommand[]>();
   /** Lists as servers had them. They are judged at the end, when all replies are known. */
   const seen: { readonly server: string; readonly key: string; readonly list: readonly number[] }[] = [];

@@ -12,7 +12,7 @@ import type { Scene } from '../run/scene.js';
 import { EVENT_KEY, LONGEST_LIFE_MS, NEWS, type Publication } from '../workload/publishing-client.js';
 import { missingIn, type Series, type Subscription } from '../workload/subscribing-client.js';
 
-/** A master has removed an expired key by then. */
+/** A master has removed an expired key after this time. */
 const EXPIRY_MS = LONGEST_LIFE_MS + 1000;
 
 export function checkEachMessageOnce(scene: Scene): void {

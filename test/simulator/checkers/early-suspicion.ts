@@ -7,7 +7,7 @@ import type { Scene } from '../run/scene.js';
 export function checkEarlySuspicion(scene: Scene): void {
   if (scene.plan.isDownWhenRefused !== true) return;
   const { world } = scene;
-  /** The names and the addresses of the members whose processes have ended at some time. */
+  /** The names and addresses of the members whose processes have exited at some time. */
   const ended = new Set<string>();
   /** The hosts that a replica has failed to follow since the first firewall. */
   const lostByReplica = new Set<string>();

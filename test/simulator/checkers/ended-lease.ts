@@ -1,4 +1,7 @@
-/** When a master of `vedette serve` or of a self-electing shard leads, no master of an earlier term has a lease for reads, however soon it was suspected. */
+/**
+ * Rule `ended-lease`: when a master of `vedette serve` or of a self-electing shard leads, no master of an earlier term has a read lease,
+ * however soon it was suspected.
+ */
 import { compareTerms } from '../../../src/failover/durable/term.js';
 import type { Scene } from '../run/scene.js';
 import { hasShardElections } from '../plan/plan.js';

@@ -1,8 +1,8 @@
 /**
- * Sentinels of a plain group do not pass over the monitored server when it has come back as a replica of a server that is down,
- * and has all writes of the others and more. That is the state after a hand-over that they have missed.
+ * Sentinels of a non-durable group do not skip the monitored server when it has come back as a replica of a server that is down, and is
+ * ahead of all other servers. This state follows a switchover that the sentinels have missed.
  *
- * Only a sentinel's first election in that state counts, because its order to that server may get lost.
+ * Only a sentinel's first election in this state is checked, because its command to the server may get lost.
  */
 import type { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import type { Scene } from '../run/scene.js';

@@ -1,4 +1,4 @@
-/** A master that shuts down hands over only to a replica that has all of its writes. */
+/** Rule `hand-over`: a master that shuts down switches over only to a replica that has all of its writes. */
 import type { Scene } from '../run/scene.js';
 
 export function checkHandOver(scene: Scene): void {

@@ -1,6 +1,6 @@
 /**
- * A master that has taken a slot key by key does not give it up to the source unless it is told to move it. The source
- * has deleted the keys, so they would be on no node.
+ * A master that has imported a slot key by key does not yield it to the source, unless an operator moves it. The source has deleted the
+ * keys, so they would be on no node.
  */
 import type { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import type { Slot } from '../../../src/cluster/view/slots.js';
@@ -9,12 +9,12 @@ import type { Scene } from '../run/scene.js';
 
 interface Move {
   readonly source: ClusterView;
-  /** The view of the process that has taken the slot; null: none has. */
+  /** The cluster view of the process that has imported the slot; null if none has. */
   taker: ClusterView | null;
 }
 
 export function checkImportedSlots(scene: Scene): void {
-  // Members with `--shards` move only whole slots, which whole-slots.ts checks.
+  // Members with `--shards` move slots only atomically, which whole-slots.ts checks.
   if (scene.plan.kind !== 'cluster') return;
   const moves = new Map<Slot, Move>();
   scene.on('key-moved', ({ dataService }, key) => {

@@ -28,7 +28,7 @@ const KEYS = new RegExp(`${KEY_PREFIX}\\d+`, 'g');
 /** An event that has removed copies of writes. */
 interface Removal {
   readonly text: string;
-  /** Null: the rule has no exception for it. */
+  /** Why the removal is allowed; null if the rule has no exception for it. */
   excuse: string | null;
   readonly savedIn?: SavedFile;
 }
@@ -42,7 +42,7 @@ interface SavedFile {
 
 export function checkKeptWrites(scene: Scene): void {
   const { plan } = scene;
-  // durable-writes.ts is stricter.
+  // For these plans durable-writes.ts checks a stricter rule.
   if (plan.kind === 'serve' || plan.durability !== undefined || plan.unguarded !== undefined) return;
   const removals = new Removals(scene);
   scene.on('settled', () => {

@@ -34,7 +34,7 @@ const DESTRUCTIVE_FAULTS: readonly string[] = [
 
 export function checkLastCopy(scene: Scene): void {
   const group = scene.machines;
-  // The other runs have no step that could destroy a copy, so durable-writes.ts is stricter there.
+  // Runs without shards have no step that could destroy a copy, so durable-writes.ts checks a stricter rule there.
   if (!(group instanceof ShardedGroup)) return;
   const isVoter = watchVoters(scene);
   const destroyed = new Set<Write>();

@@ -15,7 +15,7 @@ const RULE = 'lasting-changes';
 interface History {
   readonly subject: ChangedSubject;
   readonly changes: SentChange[];
-  /** So many of the first changes may be lost. */
+  /** The number of initial changes that may have been lost. */
   givenUpCount: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * A server that starts from its log goes on from exactly the position that its dataset has. So once it has resumed the
- * stream of a master and both are at the same offset, both have the same dataset. And it never starts later in a history
- * than its last process had come.
+ * A server that starts from its AOF resumes at exactly the replication position of its dataset. So once it has resumed a master's stream
+ * and both are at the same offset, both have the same dataset. It also never starts at a later position than its previous process had
+ * reached.
  */
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { describeDifference, digestOfDataset } from './dataset-digest.js';
@@ -9,7 +9,7 @@ import type { Position } from '../run/histories.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkLogPosition(scene: Scene): void {
-  /** By member: how far its last process had come. */
+  /** By member: the position that its previous process had reached. */
   const reached = new Map<string, Position>();
   /** The members that have started from a log with a position, and that have not been compared with a master yet. */
   const resuming = new Set<string>();

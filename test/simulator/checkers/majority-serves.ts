@@ -1,6 +1,6 @@
 /**
- * Members of `vedette serve` acknowledge writes whenever serve/majority-table.ts demands it, also while the faults last. They
- * have a few timeouts for that, from the last change of the facts.
+ * Members of `vedette serve` acknowledge writes whenever serve/majority-table.ts requires it, even during faults. They get a few timeouts
+ * for that, counted from the last change of the ground truth.
  */
 import type { Scene } from '../run/scene.js';
 

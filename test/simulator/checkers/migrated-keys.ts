@@ -1,12 +1,11 @@
 /**
- * A master deletes a key as moved only after the process of another server has taken the key with its last value.
+ * A master deletes a migrated key only after another server's process has imported the key with its last value.
  *
- * A key can move back and forth. The other server must therefore have taken the key after it last arrived at this
- * master, and after this master's process started and became a master. The result of the whole MIGRATE command and
- * later events on the two servers do not matter.
+ * A key can move back and forth. The other server must therefore have imported the key after it last arrived at this master, and after this
+ * master's process started and became a master. The result of the MIGRATE command and later events on the two servers do not matter.
  *
- * A server to which a key was moved does not take the key again while no other master has it. Such a second copy would
- * come from an earlier MIGRATE.
+ * A server to which a key was moved does not import the key again while no other master has it. Such a second copy would come from an
+ * earlier MIGRATE.
  */
 import type { Scene } from '../run/scene.js';
 
@@ -20,7 +19,7 @@ interface Taking {
 }
 
 export function checkMigratedKeys(scene: Scene): void {
-  // Members with `--shards` move only whole slots, which whole-slots.ts checks.
+  // Members with `--shards` move slots only atomically, which whole-slots.ts checks.
   if (scene.plan.kind !== 'cluster') return;
   let lastNumber = 0;
   /** By key: the server to which it was moved last. */
@@ -33,7 +32,7 @@ export function checkMigratedKeys(scene: Scene): void {
         server.keyspace.databases[0].get(key) !== undefined,
     );
   const takings = new Map<string, Taking[]>();
-  /** By server: the number of the last taking before its present process started or became a master. */
+  /** By server: the number of the last key import before its current process started or became a master. */
   const former = new Map<string, number>();
   scene.on('composed', ({ name }) => former.set(name, lastNumber));
   scene.on('turn', ({ name }, { server }) => {

@@ -1,6 +1,6 @@
 /**
- * An outage of the name servers is no outage of the servers. While only look-ups fail and connections are reset, no failure
- * of a master is agreed upon, and replicas get their links back.
+ * A DNS outage causes no outage of the servers. While the only faults are failed lookups and reset connections, no master is agreed to have
+ * failed, and replicas reconnect.
  */
 import type { Fault } from '../faults/fault.js';
 import type { Scene } from '../run/scene.js';

@@ -1,6 +1,6 @@
 /**
- * The epoch at a member's port for Sentinel clients never falls, and rises with each other master. A restarted member has
- * caught up when it is ready. In the end each port names the leader.
+ * The epoch at a member's Sentinel port never decreases, and increases with each change of master. A restarted member has caught up when it
+ * is ready. In the end each port names the leader.
  */
 import { addressOf } from '../../../src/member/model/member-list.js';
 import type { Announcement } from '../../../src/member/model/report.js';
@@ -9,7 +9,7 @@ import type { Scene } from '../run/scene.js';
 
 export function checkNamedMaster(scene: Scene): void {
   const { machines: served } = scene;
-  // Members with `--shards` have no such port.
+  // Members with `--shards` have no Sentinel port.
   if (served === null || isSharded(scene.plan)) return;
   const { world } = served;
   const reports = () =>

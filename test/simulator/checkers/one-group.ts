@@ -1,6 +1,6 @@
 /**
- * Two members of `vedette serve` never have the ids of different groups. The exception is a machine that no member of the newer
- * group lists: if all listed disks are empty, nothing tells of it.
+ * Two members of `vedette serve` never have the ids of different groups. The exception is a machine that no member of the newer group
+ * lists: if all listed disks are empty, the new group cannot know of it.
  */
 import type { Scene } from '../run/scene.js';
 import { storedStates } from '../serve/member-states.js';
@@ -8,7 +8,7 @@ import { storedStates } from '../serve/member-states.js';
 export function checkOneGroup(scene: Scene): void {
   const world = scene.machines?.world;
   if (world === undefined) return;
-  /** In the order of their founding. */
+  /** The group ids, in the order in which the groups were formed. */
   const knownIds = new Set<string>();
   const check = (): void => {
     const idsByHost = new Map(
@@ -25,7 +25,7 @@ export function checkOneGroup(scene: Scene): void {
         return scene.violate('one-group', `${older} and ${host} have different groups`);
     }
   };
-  // A member starts its parts when it has saved a group, and only a fault takes a group from a folder.
+  // A member starts its components after it has saved a group, and only a fault removes a group from a data directory.
   scene.on('composed', check);
   scene.on('fault', check);
   scene.on('settled', check);

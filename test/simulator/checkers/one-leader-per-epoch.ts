@@ -15,7 +15,7 @@ export function checkOneLeaderPerEpoch(scene: Scene): void {
   const leaders = new Map<string, string>();
   const isCluster = scene.plan.kind === 'cluster';
   scene.on('epochs-restarted', () => leaders.clear());
-  // A member with damaged files may get an empty folder, and its new sentinel may then vote in a past epoch.
+  // A member with corrupt files may get an empty directory, and its new sentinel may then vote in a past epoch.
   if (scene.plan.kind === 'serve')
     scene.on('files-lost', (_name, which) => which === 'all' && leaders.clear());
   scene.on('failover-event', (member, event) => {

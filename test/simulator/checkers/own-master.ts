@@ -1,6 +1,6 @@
 /**
- * A cluster replica takes data only from its master, whichever node has that master's address now. A candidate that catches up
- * takes them from a member of its own durable group.
+ * Rule `own-master`: a cluster replica replicates only from its master, whichever node has that master's address now. A candidate that
+ * catches up replicates from a member of its own durable group.
  */
 import type { Scene } from '../run/scene.js';
 

@@ -1,8 +1,8 @@
 /**
- * With `down-when-refused` a sentinel makes a returned master a replica without the usual wait for hellos. It must not do that
- * while a majority of the sentinels has a later configuration, because it could demote the present master.
+ * With `down-when-refused` a sentinel demotes a returned master without the usual wait for hello messages. It must not do so while a
+ * majority of the sentinels has a later configuration, because it could demote the current master.
  *
- * Durable groups and masters that came back empty are corrected at once for other reasons, and are left out.
+ * Durable groups and masters that came back empty are corrected immediately for other reasons, and are not checked.
  */
 import type { Sentinel } from '../../../src/sentinel/sentinel.js';
 import type { Scene } from '../run/scene.js';

@@ -24,7 +24,7 @@ export function checkRecoveryFromLog(scene: Scene): void {
     }
   });
   scene.on('files-lost', (name) => expected.delete(name));
-  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  // The rules `returned-data` and `durable-writes` check a server that rewinds its AOF.
   scene.on('rewinding', ({ name }) => expected.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const digest = expected.get(name)?.digest;

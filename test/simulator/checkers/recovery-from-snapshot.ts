@@ -47,14 +47,14 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     records.set(member.name, record);
     record.lastSaveAtMs = status.lastSaveAtMs;
     saving.idleListeners.push(() => noteSave(member, service));
-    // A save that blocks the server tells no listener, so the method is wrapped.
+    // A blocking save notifies no listener, so the method is wrapped.
     const save = saving.save.bind(saving);
     saving.save = (position) => {
       const error = save(position);
       noteSave(member, service);
       return error;
     };
-    // Nor does the end of a full resynchronization.
+    // The end of a full resynchronization notifies no listener, so the method is wrapped.
     const endLoss = datasetLoss.end.bind(datasetLoss);
     datasetLoss.end = () => {
       const { values } = service.server.config;

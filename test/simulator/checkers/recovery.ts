@@ -21,7 +21,7 @@ export function checkRecovery(scene: Scene): void {
     expected.set(member.name, { writes, isSynced });
   });
   scene.on('files-lost', (name) => expected.delete(name));
-  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  // The rules `returned-data` and `durable-writes` check a server that rewinds its AOF.
   scene.on('rewinding', ({ name }) => expected.delete(name));
   scene.on('started', (member) => {
     const writes = expected.get(member.name)?.writes ?? [];
@@ -53,7 +53,7 @@ function watchSwitches(scene: Scene): (server: string) => boolean {
   return (server) => unsyncedUntilMs.has(server);
 }
 
-/** Whether the log was complete at the end of the process and survives this kind of end. */
+/** Whether the AOF was complete when the process ended, and survives this kind of termination. */
 function logPromises({ persistence, server }: DataService, how: Ending): boolean {
   const { aof } = persistence;
   if (how === 'replacement' || !aof.hasSynced(0) || !server.persistenceStatus.aofLastWriteOk) return false;

@@ -1,6 +1,6 @@
 /**
- * A server of a durable group that has restarted, or has gone back in its log, has its master's state as soon as both are at the same
- * offset: the keys with their expire times, and the number of writes in each session of a proxy.
+ * A server of a durable group that has restarted or rewound its AOF has its master's state as soon as both are at the same offset: the keys
+ * with their expiry times, and the number of writes in each proxy session.
  */
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { keptBySessionBytes } from '../plan/knobs.js';

@@ -32,7 +32,7 @@ export function checkShardLeaders(scene: Scene): void {
     if (!electsInShard(scene, member) || !keepsShardGuarantees(scene)) return;
     const hasQuorum = membershipsOf(record).some(({ members, acknowledgements }) => {
       const voters = members.filter(({ id }) => compareTerms(promises.get(id) ?? NO_TERM, record.term) >= 0);
-      // Fewer suffice if the others cannot acknowledge a write without them, as in a shard of two.
+      // A minority suffices if the other servers cannot acknowledge a write without it, as in a shard of two.
       return 2 * voters.length > members.length || members.length - voters.length <= acknowledgements;
     });
     if (!hasQuorum)

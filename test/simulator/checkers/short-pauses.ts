@@ -1,9 +1,9 @@
 /**
  * Where a group of `vedette serve` must serve, a client at each member of the majority can write again soon after the last change of the
- * facts, and after the members have loaded. `majority-serves` limits the time until then. A member that is cut off from a possible
- * master is excused. With `--shards` the clients use one slot, and are excused while it moves.
+ * ground truth, and after the members have loaded their data. `majority-serves` limits the time until then. A member that is cut off from a
+ * possible master is excused. With `--shards` the clients use one slot, and are excused while it moves.
  *
- * Members that watch machines have a shorter limit while the silence of the master's machine is the first and only fault.
+ * Members that monitor machines have a shorter limit while the only fault so far is that the master's machine is unresponsive.
  */
 import type { Duration } from '../../../src/base/platform/virtual/index.js';
 import { LEAST_SILENCE_MS } from '../../../src/member/times.js';

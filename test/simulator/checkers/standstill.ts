@@ -1,10 +1,9 @@
 /**
- * A master that stood still for longer than the node timeout and was replaced meanwhile does not accept a migrated key.
+ * Rule `standstill`: a master that stalled for longer than the node timeout and was replaced meanwhile does not accept a migrated key.
  * Otherwise the sender would delete the key, and no node would have it.
  *
- * The rule is checked only for a short time after the standstill: the shortest delay after which Redis lets a returning
- * master serve again (CLUSTER_MIN_REJOIN_DELAY). Later a network fault may have kept the news of the replacement from
- * the master.
+ * The rule is checked only for a short time after the stall: the minimum delay after which Redis lets a returning master serve again
+ * (CLUSTER_MIN_REJOIN_DELAY). Later, a network fault may have kept the master from learning of its replacement.
  */
 import type { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import type { Scene } from '../run/scene.js';
@@ -16,7 +15,7 @@ export function checkStandstill(scene: Scene): void {
   // Members with `--shards` migrate no single keys.
   if (plan.kind !== 'cluster') return;
   const { nodeTimeoutMs } = plan.topology;
-  /** By server: the time of its last activity, and of its last activity after a standstill. */
+  /** By server: the time of its last activity, and of its last activity after a stall. */
   const lastTurnMs = new Map<string, number>();
   const wokeMs = new Map<string, number>();
   const noteTurn = (name: string): void => {

@@ -1,14 +1,14 @@
 /**
- * The members of `vedette serve` never pass the role of master back and forth. After all faults have ended, no server is ordered to lead
- * that has led before, unless a process has ended or an operator has run a command since then. A server of a shard may take the role
- * back once, to spread the masters.
+ * The members of `vedette serve` never pass the master role back and forth. After all faults have ended, no server that has led before is
+ * told to lead again, unless a process has exited or an operator has run a command since. A server of a shard may take the role back once,
+ * to balance the masters.
  */
 import type { MemberId } from '../../../src/failover/durable/term.js';
 import type { Scene } from '../run/scene.js';
 
 export function checkSteadyMaster(scene: Scene): void {
   if (scene.machines === null) return;
-  /** Both by durable group. */
+  /** Both maps are keyed by durable group. */
   const successions = new Map<MemberId | undefined, string[]>();
   const latestTerms = new Map<MemberId | undefined, number>();
   const forget = (): void => successions.clear();

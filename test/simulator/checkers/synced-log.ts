@@ -1,8 +1,8 @@
 /**
- * A start loads at least the position that the server's log has reported as synced, whatever has happened to its power and its fsyncs.
- * And a member of `vedette serve` finds its files corrupt only if a fault or an operator has changed them.
+ * A restarted server loads at least the position that its AOF has reported as synced, despite power failures and failed fsyncs. A member of
+ * `vedette serve` finds its files corrupt only if a fault or an operator has changed them.
  *
- * The rule holds for each server, because the other copies of its group would hide what one has lost.
+ * The rule is checked for each server, because the other servers of the group would hide what one has lost.
  */
 import type { Scene } from '../run/scene.js';
 
@@ -20,7 +20,7 @@ export function checkSyncedLog(scene: Scene): void {
     });
   });
   scene.on('files-lost', (name, which) => which === 'all' && syncedOffsets.delete(name));
-  // The rules `returned-data` and `durable-writes` judge a server that gives up the end of its log.
+  // The rules `returned-data` and `durable-writes` check a server that rewinds its AOF.
   scene.on('rewinding', ({ name }) => syncedOffsets.delete(name));
   scene.on('started', ({ name, dataService }) => {
     const synced = syncedOffsets.get(name);

@@ -1,4 +1,4 @@
-/** A consistency check names only a server whose data the simulator has changed. */
+/** Rule `true-alarms`: a consistency check reports only a server whose data the simulator has changed. */
 import { namesIn, outcomeOf } from '../../../src/replication/consistency/protocol.js';
 import type { Scene } from '../run/scene.js';
 import { STRAY_KEY } from '../serve/divergence.js';

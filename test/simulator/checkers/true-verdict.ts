@@ -1,9 +1,9 @@
 /**
- * In a settled state `vedette status` says HEALTHY only if the simulator's own view agrees: each group has one master, a
- * replica that is linked to it, and enough running voters for a failover.
+ * Rule `true-verdict`: in a settled state `vedette status` says HEALTHY only if the simulator's ground truth agrees: each group has one
+ * master, a replica that is linked to it, and enough running voters for a failover.
  *
- * The command takes time, so only a problem that exists before and after it counts. A second master counts only if the
- * command can reach it. Unlike other checkers this one sends commands, so the run calls it.
+ * The command takes time, so only a problem that exists both before and after it counts. A second master counts only if the command can
+ * reach it. Unlike other checkers this one sends commands, so the run calls it.
  */
 import { formatAddress } from '../../../src/client/address.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
@@ -21,9 +21,9 @@ const LIMIT_MS = 60_000;
 interface ServerTruth {
   readonly name: string;
   readonly addresses: readonly string[];
-  /** Null unless it works as a master, and then why a failover could not replace it. */
+  /** The reasons why a failover could not replace this master; null if the server is not a working master. */
   readonly obstacles: readonly string[] | null;
-  /** It is a master that acknowledges writes without a replica or a vote. */
+  /** Whether the server is a master that acknowledges writes without a replica or a vote. */
   readonly writesAlone: boolean;
 }
 

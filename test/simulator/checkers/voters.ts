@@ -1,4 +1,6 @@
-/** The sentinel that has really sent a vote. A candidate names the peer whose address it has asked, and addresses can change hands. */
+/**
+ * Finds the sentinel that really sent a vote. A candidate names the peer at the address that it queried, but addresses can be reassigned.
+ */
 import type { NodeId } from '../../../src/failover/identity.js';
 import type { AnyPlan } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';

@@ -1,9 +1,9 @@
 /**
- * When WAIT reports a number of replicas to a client, at least as many processes of other servers have had the write,
- * in their stream or in a snapshot that they loaded. (A write that a master executes without replicas is in no stream.)
+ * Rule `wait-promise`: when WAIT reports a number of replicas to a client, at least that many processes of other servers have had the
+ * write, in their stream or in a snapshot that they loaded. (A write that a master executes without replicas is in no stream.)
  *
- * The rule counts processes instead of servers. As in Redis, a replica that lost power counts until the master notices
- * that its connection is dead, and the restarted process counts as well.
+ * The rule counts processes instead of servers. As in Redis, a replica that lost power counts until the master notices that its connection
+ * is dead, and the restarted process counts as well.
  */
 import { processName } from '../run/histories.js';
 import type { Scene } from '../run/scene.js';

@@ -1,9 +1,9 @@
 /**
- * When a node takes whole slots from another one, it has all their keys with the same values, and no others.
+ * Rule `whole-slots`: after an atomic slot migration the target has all keys of the slots with the same values, and no others.
  *
- * The source still has the keys at that moment, and its clients wait. Keys that expire are left out, because the clocks of
- * the nodes differ. The source's own epoch stays below the one that it has granted, or it would take the slots back.
- * With shard elections an epoch takes no slots, and one-serving-shard.ts judges the owners.
+ * The source still has the keys at that point, and its clients wait. Keys with a TTL are ignored, because the nodes' clocks differ. The
+ * source's epoch stays below the one that it has granted, or it would reclaim the slots. With shard elections epochs do not decide slot
+ * ownership, and one-serving-shard.ts checks the owners.
  */
 import { digestOfEntry } from '../../../src/engine/commands/debug/digest.js';
 import { parseRanges } from '../../../src/cluster/view/slot-ranges.js';

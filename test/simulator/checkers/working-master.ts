@@ -1,6 +1,6 @@
 /**
- * Two faults make no replica campaign before the timeout, as long as no other fault has happened: one replica alone loses the master,
- * or a server stands still while the members hear its machine.
+ * Neither of these faults makes a replica campaign before the timeout, as long as it is the only fault so far: a single replica loses its
+ * master, or a server stalls while the members still get heartbeats from its machine.
  */
 import type { Fault } from '../faults/fault.js';
 import type { Scene } from '../run/scene.js';

@@ -25,7 +25,7 @@ export interface Command {
   readonly isRunning: boolean;
   /** Resolves to the exit status, or to null after {@link interrupt}. Rejects if the command crashes. */
   readonly ended: Promise<number | null>;
-  /** SIGKILL */
+  /** Kills the command, as SIGKILL does. */
   interrupt(): void;
 }
 

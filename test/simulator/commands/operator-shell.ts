@@ -52,7 +52,7 @@ export class OperatorShell {
     for (const command of this.running) command.interrupt();
   }
 
-  /** Lets work go on beside the run. An exception breaks the rule `unexpected-error`. */
+  /** Runs work concurrently with the simulation. An exception violates the rule `unexpected-error`. */
   background(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.scene.violateBy(error));
   }

@@ -7,7 +7,7 @@ import type { Server } from '../../../src/engine/server/server.js';
 const COSTLY_COMMANDS = ['lrange', 'mset'];
 const COSTLY_KEY = /^\{\w+\}cost:([0-9.]+)$/;
 
-/** LRANGE and MSET take this time when it is their first key. */
+/** A key that makes LRANGE and MSET take `costMs` when it is their first key. */
 export function costlyKey(hashTag: string, costMs: number): string {
   return `{${hashTag}}cost:${costMs}`;
 }

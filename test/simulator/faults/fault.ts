@@ -25,7 +25,7 @@ export const DECIDERS = '@deciders';
 export const ONE_DECIDER = '@one-decider';
 /** Stands for the server that has begun the latest snapshot. */
 export const SNAPSHOTTING = '@snapshotting';
-/** Stands for the server that has last begun to go back in its log. */
+/** Stands for the server that has begun the latest rewind. */
 export const REWINDING = '@rewinding';
 /** Stands for a replica whose link to its master is not up. */
 export const SYNCHRONISING = '@synchronising';
@@ -39,7 +39,7 @@ export const GROUP_FILE = 'durable-group';
 /** `torn`: a power failure after which a part of the unsynced data is there. */
 export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
 
-/** The duration of a fault that stays until the group has shown that it serves in spite of it. */
+/** The duration of a permanent fault, which stays until the group has shown that it serves despite the fault. */
 export const FOR_GOOD = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
@@ -80,7 +80,7 @@ export type FaultDetail =
   | { readonly kind: 'kill'; readonly target: string }
   /** An operator stops the process with `SIGTERM` or a SHUTDOWN command. It is restarted at the end, or when it has exited. */
   | { readonly kind: 'shutdown'; readonly target: string; readonly how: string }
-  /** A member of `vedette serve` stops in order, and then its machine boots. Only with `flushesDisk` does it keep the unsynced data. */
+  /** A member of `vedette serve` shuts down gracefully, and then its machine reboots. Unsynced data survive only with `flushesDisk`. */
   | { readonly kind: 'reboot'; readonly target: string; readonly flushesDisk?: true }
   /** One process of a member ends as by SIGKILL. The member has to start it again. */
   | { readonly kind: 'part-kill'; readonly target: string; readonly part: 'server'; readonly shard?: number }
@@ -90,7 +90,10 @@ export type FaultDetail =
   | { readonly kind: 'lag'; readonly target: string; readonly part: 'server'; readonly shard?: number }
   /** A step of the careless operator. Its command is interrupted after `forMs`, unless that is 0. */
   | ({ readonly kind: 'operator'; readonly isAwaited: boolean } & OperatorStep)
-  /** A member is killed, and one kind of its files is harmed. An `older` content is that of the fault's begin, and is put back at its end. */
+  /**
+   * A member is killed, and one kind of its files is corrupted. With `older`, the files get their content from the start of the fault back
+   * at its end.
+   */
   | { readonly kind: 'damage'; readonly target: string; readonly file: DamagedFile; readonly harm: Harm }
   /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */
   | { readonly kind: 'procedure'; readonly name: Procedure }
@@ -118,7 +121,7 @@ export type FaultDetail =
       readonly isSwapped: boolean;
       readonly names: 'current' | 'stale' | 'late';
     }
-  /** Two machines lose power. The target restarts at once, at the address of the other one, which returns at a new address. */
+  /** Two machines lose power. The target restarts immediately at the address of the other machine, which returns at a new address. */
   | { readonly kind: 'address-reuse'; readonly target: string; readonly former: string }
   /**
    * The machine loses power, and the master of an unrelated group gets its address. At the end the target gets it back, or returns
@@ -140,7 +143,7 @@ export type FaultDetail =
   /** No data passes between the two sides. `right` null: all other members and clients. */
   | { readonly kind: 'partition'; readonly left: readonly string[]; readonly right: readonly string[] | null }
   | { readonly kind: 'one-way'; readonly from: readonly string[]; readonly to: readonly string[] }
-  /** All connections between the two sides break at once. With `isOneSided` the right side still gets what was sent to it. */
+  /** All connections between the two sides break together. With `isOneSided` the right side still gets what was sent to it. */
   | {
       readonly kind: 'cut';
       readonly left: readonly string[];
@@ -204,21 +207,21 @@ export type FaultDetail =
   | { readonly kind: 'slot-fix' }
   /** An operator reshards or rebalances a group with `--shards`. */
   | ({ readonly kind: 'layout-change' } & LayoutGoal)
-  /** An operator moves whole slots. */
+  /** An operator migrates slots atomically. */
   | ({ readonly kind: 'whole-slot-move' } & WholeSlotMove);
 
 export type Fault = FaultDetail & {
   /** Milliseconds after the topology was complete. */
   readonly atMs: number;
-  /** The duration; 0 for a fault that happens at once. */
+  /** The duration; 0 for an instantaneous fault. */
   readonly forMs: number;
   /** If present, the fault waits from `atMs` on until any server begins a snapshot, and then for this time. */
   readonly afterSnapshotMs?: number;
-  /** The same until any server begins to go back in its log. */
+  /** As `afterSnapshotMs`, but waits until any server begins a rewind. */
   readonly afterRewindMs?: number;
-  /** The same until slots of a group with `--shards` begin to move. */
+  /** As `afterSnapshotMs`, but waits until slots of a group with `--shards` begin to move. */
   readonly afterMoveMs?: number;
-  /** The same until any server begins this step with its AOF. */
+  /** As `afterSnapshotMs`, but waits until any server begins this step with its AOF. */
   readonly afterStep?: { readonly step: LogStep; readonly delayMs: number };
   /** If present, `atMs` counts from the start of the first process, so the fault hits a topology that is being built. */
   readonly isFromStart?: true;

@@ -87,12 +87,12 @@ export class Injection {
       virtualWorld.scheduleAt(virtualWorld.nowMs + fault.atMs, null, () => this.aim(fault));
   }
 
-  /** Ends all faults but those that are for good. */
+  /** Ends all faults except the permanent ones. */
   endPassingFaults(): void {
     for (const [undo, { forMs }] of [...this.active]) if (forMs !== FOR_GOOD) undo();
   }
 
-  /** Ends all faults: the network is whole, all processes run, disks work. */
+  /** Ends all faults: the network is healed, all processes run, and disks work. */
   healAll(): void {
     const { world } = this.scene;
     // The end of a fault may start a process, which needs its disk.
@@ -385,7 +385,7 @@ export class Injection {
     };
   }
 
-  /** A guest stays if the group cannot do without it now. */
+  /** Removes a temporary replica, unless the group cannot do without it now. */
   private dismiss(name: string): void {
     const { losses, isHealed, world } = this.scene;
     if (isHealed || losses?.allows([name]) === false) return;

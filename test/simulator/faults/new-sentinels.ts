@@ -1,4 +1,4 @@
-/** An operator replaces all sentinels at once by new ones: the same servers and addresses, but other ids and epoch 0. */
+/** An operator replaces all sentinels together with new ones: the same servers and addresses, but new ids and epoch 0. */
 import { textOfReplacedFile } from '../../../src/base/platform/in-place-replacement.js';
 import type { Scene } from '../run/scene.js';
 

@@ -8,7 +8,7 @@ import type { Undo } from './fault.js';
 export class Relocations {
   private readonly goneIds = new Set<string>();
 
-  /** @param master returns the name of the server that the operator takes for the master */
+  /** @param master returns the name of the server that the operator believes to be the master */
   constructor(
     private readonly scene: Scene,
     private readonly master: () => string | null,

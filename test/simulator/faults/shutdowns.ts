@@ -1,4 +1,4 @@
-/** Stops members in an orderly way, and starts them again as a service manager does. */
+/** Stops members gracefully, and restarts them as a service manager does. */
 import type { Scene } from '../run/scene.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Undo } from './fault.js';

@@ -1,4 +1,4 @@
-/** Replicas that do not find their place without an operator. */
+/** Replicas that cannot find their master without an operator. */
 import { groupOf, isInFirstGroup } from '../plan/server-names.js';
 import { acknowledgementsAt, replicationField, serversIn } from '../run/groups.js';
 import type { Scene } from '../run/scene.js';
@@ -6,9 +6,9 @@ import type { SimulatedMember } from '../world/simulated-member.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 
 /**
- * Sentinels correct only the replicas that a master has told them of. The others follow an address that no server has any
- * more, or are newcomers to a durable group behind a replica, or have come back as masters after the sentinels forgot them,
- * or lead the second group of a switch-on.
+ * Sentinels reconfigure only the replicas that a master has reported. The others follow an address that no server has any more, or have
+ * joined a durable group behind a replica, or have come back as masters after the sentinels forgot them, or lead a second group that formed
+ * when durable mode was enabled.
  */
 export function redirectStrayReplicas(scene: Scene, masterName: string | null): void {
   const { world, plan, dataServers } = scene;

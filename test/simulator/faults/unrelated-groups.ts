@@ -16,7 +16,7 @@ export interface UnrelatedGroup {
 }
 
 const KEY_COUNT = 20;
-/** Nobody reaches the group before it has its keys and its replica, because it would look like a restarted member. */
+/** The group is unreachable until it has its keys and its replica, because it would otherwise look like a restarted member. */
 const SETUP_MS = 1000;
 
 export class UnrelatedGroups {

@@ -10,8 +10,8 @@ import { withElectionDelay } from './draw-plan.js';
 import type { ClockPlan, Plan, PlannedCluster, PlannedServers, RunKind } from './plan.js';
 
 /**
- * `promised`: the faults stay within what the servers promise to survive. `beyond`: more nodes may lose their data at
- * once. `plain`: the plans of `promised` with servers of plain Redis, which lose writes and read the past.
+ * `promised`: the faults stay within the group's fault tolerance. `beyond`: more nodes may lose their data together. `plain`: the plans of
+ * `promised` with non-durable servers, which lose writes and serve stale reads.
  */
 export const DURABLE_PLANS = ['promised', 'beyond', 'plain'] as const;
 export type DurablePlans = (typeof DURABLE_PLANS)[number];
@@ -27,7 +27,7 @@ const GROUPS: readonly (readonly [number, number])[] = [
 ];
 const MAX_FAULTS = 6;
 const ENABLED_SHARE = 0.4;
-/** The common faults, without those of several machines at once and those of disks that refuse to work. */
+/** The common faults, except those that hit several machines together and disk errors. */
 const KINDS = COMMON.filter((kind) => kind !== 'blackout' && kind !== 'disk');
 
 type Extra = Map<FaultKind, (random: SeededRandom) => FaultDetail>;
@@ -95,7 +95,7 @@ function drawGroup(random: SeededRandom, kind: RunKind, seed: string, nodes: num
   }
 }
 
-/** @param orderTakers the members that take an order for a failover */
+/** @param failoverTargets the members that accept a manual failover command */
 function addServerFaults(extra: Extra, servers: readonly string[], orderTakers: readonly string[]): void {
   let guests = 0;
   extra.set('manual-failover', (from) => ({

@@ -23,7 +23,7 @@ import {
 
 const MIB = 1024 * 1024;
 const MAX_SHARDS = 4;
-/** Too much for a small machine, however many shards there are. */
+/** A dataset size that is too large for a small machine, however many shards there are. */
 const LARGE_DATA_BYTES = 4 * MIB;
 const SMALL_MACHINE_BYTES = 2 * MIB;
 /** The lowest value of `proto-max-bulk-len`. */

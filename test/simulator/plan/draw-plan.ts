@@ -27,7 +27,7 @@ const CROWDED_SHARE = 0.07;
 /** Share of the clusters with replicas in which operators assign some replicas to other masters. */
 const MOVING_SHARE = 0.2;
 const MAX_REPLICA_MOVES = 3;
-/** Share of the clusters in which operators move whole slots. */
+/** Share of the clusters in which operators migrate slots atomically. */
 const WHOLE_SLOTS_SHARE = 0.3;
 const MAX_WHOLE_MOVES = 4;
 /** Share of the topologies with votes in which the files with votes are mount points. */
@@ -59,7 +59,7 @@ export function drawPlan(kind: RunKind, seed: string): Plan {
   return new SeededRandom(`${kind}/${seed}/mounts`).chance(MOUNT_SHARE) ? onMounts(guarded) : guarded;
 }
 
-/** The same plan, but every cluster has fast elections and moves of whole slots. */
+/** The same plan as {@link drawPlan}, but every cluster has fast elections and atomic slot migrations. */
 export function drawFastMovesPlan(kind: RunKind, seed: string): Plan {
   const plan = drawPlan(kind, seed);
   if (plan.kind !== 'cluster') return plan;
@@ -109,7 +109,7 @@ export function withElectionDelay(plan: ClusterPlan): ClusterPlan {
   return random.chance(0.5) ? { ...plan, topology: { ...plan.topology, electionDelay: 'fast' } } : plan;
 }
 
-/** In some clusters operators move whole slots, and sometimes cancel that. */
+/** In some clusters operators migrate slots atomically, and sometimes cancel the migration. */
 function withWholeSlotMoves(plan: ClusterPlan, share = WHOLE_SLOTS_SHARE): ClusterPlan {
   const random = new SeededRandom(`${plan.kind}/${plan.seed}/whole-slots`);
   const { topology, chaosMs } = plan;

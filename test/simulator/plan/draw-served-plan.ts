@@ -17,7 +17,7 @@ const SHAPES = [
 ] as const;
 const MAX_FAULTS = 4;
 const ENABLED_SHARE = 0.3;
-/** The operator sends no commands to the parts of a member. */
+/** The operator sends no commands to the components of a member. */
 const KINDS = COMMON.filter((kind) => kind !== 'command');
 
 type Extra = Map<FaultKind, (random: SeededRandom) => FaultDetail>;

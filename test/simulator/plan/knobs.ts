@@ -25,14 +25,14 @@ export function worldOptionsOf({ kind, seed, latency, syncLatency, knobs }: AnyP
   };
 }
 
-/** The proxy always keeps this much of a client's commands and replies. */
+/** The bytes of a client's commands and replies that the proxy is guaranteed to retain. */
 export function keptByProxyBytes({ knobs }: AnyPlan): number {
   const { proxyGuaranteedBytes, proxyClientBytes } = { ...DEFAULT_KNOBS, ...knobs };
   const mayBeFull = knobs?.proxyTotalBytes !== undefined;
   return mayBeFull ? proxyGuaranteedBytes : Math.max(proxyGuaranteedBytes, proxyClientBytes);
 }
 
-/** A master always keeps this much of a session's replies. */
+/** The bytes of a session's replies that a master is guaranteed to retain. */
 export function keptBySessionBytes({ knobs = {} }: AnyPlan): number {
   return 'session-max-memory' in knobs ? 0 : (knobs['session-max-reply-bytes'] ?? Infinity);
 }

@@ -65,11 +65,11 @@ export interface PlannedMembers {
   readonly directives?: readonly string[];
   readonly persistence: Extract<Persistence, `aof-${string}`>;
   readonly downAfterMs: number;
-  /** As without `--down-after`: that time is only for a busy server. */
+  /** The members behave as without `--down-after`: they monitor machines, and the timeout applies only to a busy server. */
   readonly watchesMachines?: boolean;
   /** The members start at random moments within this time. */
   readonly startSpreadMs: number;
-  /** Whether the operator accepts a loss while members are missing, if the table lets the group wait. */
+  /** Whether the operator accepts a loss while members are missing, if serve/majority-table.ts lets the group wait. */
   readonly acceptsLoss: boolean;
   /** Only in plans with a careless operator. */
   readonly site?: PlannedSite;
@@ -107,7 +107,7 @@ export interface ClockPlan {
 export interface Durability {
   /** `min-replicas-to-acknowledge` of the data servers; 0: plain servers, which lose writes by design. */
   readonly acknowledgements: number;
-  /** Whether more data nodes than that may lose their data at once. */
+  /** Whether more than `acknowledgements` data nodes may lose their data together. */
   readonly exceedsPromise: boolean;
   /** The servers of the first group start without the setting. */
   readonly isOffAtFirst?: true;
@@ -168,8 +168,8 @@ interface Conditions {
   readonly chaosMs: number;
   readonly faults: readonly Fault[];
   /**
-   * Faults that come one at a time when all others have ended and the topology is in order. Each lasts for `forMs`, and then
-   * until a client has written.
+   * Faults that are injected one at a time when all others have ended and the topology is healthy. Each lasts for `forMs`, and then until a
+   * client has written.
    */
   readonly trials?: readonly Fault[];
 }
@@ -212,7 +212,7 @@ export type ServedPlan = Conditions & {
   /** Each member's machine has a further client, whose pauses are checked. */
   readonly hasLocalClients?: boolean;
 };
-/** A plan of single programs. */
+/** A plan whose servers and sentinels are separate programs, not members of `vedette serve`. */
 export type Plan = SentinelPlan | ReplicationPlan | ClusterPlan;
 export type AnyPlan = Plan | ServedPlan;
 

@@ -45,7 +45,7 @@ export function recordTimeline(scene: Scene): TimelineEntry[] {
   return entries;
 }
 
-/** The words of the member's history, with short ids; otherwise the kind of the event. */
+/** The event as the member's history describes it, with short ids; otherwise the kind of the event. */
 function describeEvent(event: FailoverEvent): string {
   const detail =
     'stage' in event ? ` ${event.stage}` : event.kind === 'epoch-advanced' ? ` ${event.epoch}` : '';

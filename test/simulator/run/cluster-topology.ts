@@ -104,7 +104,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
       return new ClusterClient(scene, process, this.nodeNames, this.tags());
     });
     if (proxyClients === undefined) return direct;
-    // Where all addresses may change at once, only names lead a proxy back to the cluster.
+    // If all addresses may change together, a proxy can find the cluster again only by host names.
     const hostOf = (name: string): string =>
       this.plan.hasHostnames === true ? name : this.world.hostOf(name);
     const cluster = this.nodeNames.map((name) => ({ host: hostOf(name), port: NODE_PORT }));

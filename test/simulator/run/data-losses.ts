@@ -1,12 +1,11 @@
 /**
- * Which data nodes have lost data, and whether another one may lose them now.
+ * Tracks which data nodes have lost data, and whether another node may lose its data now.
  *
- * A durable group promises that any `acknowledgements` of its nodes may be lost at a time. A node whose process has ended
- * counts as lost, whatever its disk holds, until the group's record names it again. So the next fault comes as early as
- * the promise allows it.
+ * A durable group tolerates the loss of any `acknowledgements` of its nodes at a time. A node whose process has exited counts as lost,
+ * whatever its disk holds, until the group record lists it again. So the next fault comes as early as the guarantees allow.
  *
- * A group without a spare server gets no empty machine at a new or shared address, because it would need ACCEPT-LOSS. Nor does a
- * group that has not completed the change from such a setting. An empty machine keeps its address until it is a member.
+ * A group without a spare server gets no empty machine at a new or shared address, because it would need ACCEPT-LOSS. Nor does a group that
+ * has not completed the change from such a setting. An empty machine keeps its address until it is a member.
  */
 import { minOf } from '../../../src/base/platform/arrays.js';
 import type { AnyPlan, Durability } from '../plan/plan.js';
@@ -22,7 +21,7 @@ const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';
 
 export class DataLosses {
   private readonly lost = new Map<string, SimulatedMember>();
-  /** The servers of a safe outage that are no members again yet. Until they are, the group survives no loss. */
+  /** The servers of a safe outage that have not rejoined the group yet. Until they have, the group tolerates no loss. */
   private readonly stopped = new Map<string, SimulatedMember>();
   /** Servers whose process may end at any moment, as long as `holds` says so. */
   private readonly expectedEnds: { readonly name: string; readonly holds: () => boolean }[] = [];
@@ -36,7 +35,7 @@ export class DataLosses {
   private readonly servingSinceMs = new Map<string, number>();
   /** How many servers may be lost at a time. */
   private readonly tolerance: number;
-  /** More nodes have lost their data at once than the servers promise to survive. */
+  /** More nodes have lost their data together than the group tolerates. */
   isPromiseExceeded = false;
   /** Every server was a member at the same time. Before that there is no group that could survive a loss. */
   private hasFormed = false;
@@ -72,7 +71,7 @@ export class DataLosses {
     return this.stopped.size > 0 || [...this.lost.values()].some((each) => !isKeptVoter(this.scene, each));
   }
 
-  /** Whether the promise covers the loss of these servers now. */
+  /** Whether the guarantees cover the loss of these servers now. */
   allows(names: readonly string[]): boolean {
     if (this.durability.exceedsPromise || this.durability.acknowledgements === 0) return true;
     this.hasFormed ||=
@@ -89,7 +88,7 @@ export class DataLosses {
     return names.every((name) => this.countIn(groupOf(name), together) <= this.tolerance);
   }
 
-  /** Whether the promise covers a change of all addresses now. */
+  /** Whether the guarantees cover a change of all addresses now. */
   get allowsRenumbering(): boolean {
     if (this.durability.exceedsPromise || this.durability.acknowledgements === 0) return true;
     this.forgetRecovered();
@@ -101,7 +100,7 @@ export class DataLosses {
     this.forgetRecovered();
     this.lost.set(member.name, member);
     const { tolerance } = this;
-    // Plain servers promise nothing. Everything that they lose is to be seen.
+    // Non-durable servers guarantee nothing. Everything that they lose must be visible to the checkers.
     if (
       tolerance > 0 &&
       this.countIn(
@@ -114,7 +113,7 @@ export class DataLosses {
     }
   }
 
-  /** With `appendfsync always` a group keeps its promise although all servers stop, also while it recovers from an earlier fault. */
+  /** With `appendfsync always` a group keeps its guarantees even if all servers stop, also while it recovers from an earlier fault. */
   noteOutage(members: readonly SimulatedMember[]): void {
     const { topology, faults } = this.scene.plan;
     this.forgetRecovered();
@@ -139,7 +138,7 @@ export class DataLosses {
     if (kind === 'server') this.expectedEnds.push({ name, holds });
   }
 
-  /** A group that acknowledges writes has to keep them, even if it never counts all of its servers. */
+  /** A group that acknowledges writes must keep them, even if its servers are never all in sync. */
   private get isServing(): boolean {
     const { mode, dataServers, nowMs } = this.scene;
     const hasServed = (name: string): boolean =>

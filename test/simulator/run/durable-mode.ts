@@ -1,13 +1,13 @@
 /**
- * Follows `min-replicas-to-acknowledge` in the first group of a run, and so which writes the group has promised to keep.
+ * Tracks `min-replicas-to-acknowledge` in the first group of a run, and so which writes the group guarantees to keep.
  *
- * The mode is on from the moment when all servers have the setting and are members, until one of them loses the setting.
- * A plain failover leaves two masters for a while, and each begins a group if the setting comes then. The mode is on when one of
- * them has been sent to the other.
+ * Durable mode is on from the time when all servers have the setting and are members, until one of them loses the setting. A non-durable
+ * failover leaves two masters for a while, and each forms a group if the setting arrives then. The mode is on when one of them has been
+ * redirected to the other.
  *
- * While it is off, a failover may lose writes as in Redis. Without a failover nothing may be lost then either.
+ * While the mode is off, a failover may lose writes as in Redis. Without a failover nothing may be lost even then.
  *
- * Clients reconnect after such a failover, because a demoted plain master keeps them. When all servers are in sync again, the
+ * Clients reconnect after such a failover, because a demoted non-durable master keeps its clients. When all servers are in sync again, the
  * guarantees cover every write that the master has.
  */
 import { FIRST_GROUP, isInFirstGroup } from '../plan/server-names.js';
@@ -25,7 +25,7 @@ export class DurableMode {
   offSinceMs = 0;
   /** The master has changed while the mode was off, and the mode is not on again yet. */
   isPromiseSuspended = false;
-  /** Writes that may have been lost while the promise was suspended. */
+  /** Writes that may have been lost while the guarantees were suspended. */
   readonly unpromised = new Set<Write>();
   /** All servers have been members since the setting came, perhaps of two groups. */
   haveAllJoined = false;
@@ -56,7 +56,7 @@ export class DurableMode {
     });
   }
 
-  /** Whether every acknowledged write of the run is promised. */
+  /** Whether the guarantees cover every acknowledged write of the run. */
   get hasAlwaysPromised(): boolean {
     return !this.isPromiseSuspended && !this.hasResumed;
   }

@@ -1,7 +1,7 @@
 /**
- * An operator's program that does for a durable group without sentinels what people do: it pings the master, and orders
- * another server to become master when the master does not answer or says that it does not lead. It tries the servers in
- * turn until one agrees. It reaches servers over the network only, so it may be wrong about the master.
+ * An operator's script that fails over a durable group without sentinels: it pings the master, and promotes another server when the master
+ * does not respond or reports that it does not lead. It tries the servers in turn until one agrees. It reaches servers only over the
+ * network, so it may be wrong about the master.
  */
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';
@@ -33,7 +33,7 @@ export class FailoverOperator {
     this.process.timers.after(WATCH_MS, () => this.watch());
   }
 
-  /** Orders this server to become master, and others after it if it refuses. */
+  /** Tells this server to become master, and tries the others if it refuses. */
   promote(target: string): void {
     if (this.isChanging) return;
     this.isChanging = true;
@@ -76,7 +76,7 @@ export class FailoverOperator {
     });
   }
 
-  /** Orders every server that does not follow the master to do so, and ends the connections of its clients. */
+  /** Redirects every server that does not follow the master, and disconnects that server's clients. */
   correctReplicas(): void {
     const host = this.world.hostOf(this.masterName);
     for (const name of this.serverNames()) {

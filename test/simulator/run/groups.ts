@@ -73,7 +73,7 @@ export function isFragile(scene: Scene, member: SimulatedMember): boolean {
   return spareReplicas(scene, member) > 0 && serversIn(scene, groupOf(member.name)).some(says);
 }
 
-/** A server in durable mode that its group does not count; null: there is none. */
+/** Finds a server in durable mode that is not a member of its durable group; null if there is none. */
 export function findMissingMember({ world }: Scene): string | null {
   const missing = world.members.find((member) => replicationField(member, 'durable_is_member') === '0');
   return missing === undefined ? null : `${missing.name} is no member of its durable group`;

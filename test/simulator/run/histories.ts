@@ -51,7 +51,7 @@ const WRITES = new RegExp(
 const REMOVALS = /\r\n(?:DEL|UNLINK)((?:\r\n\$\d+\r\n\S+)+)\r\n/gi;
 const KEYS = new RegExp(`\\n(${KEY_PREFIX}\\d+)`, 'g');
 const FLUSHES = /\r\nFLUSHALL\r\n/gi;
-/** A stream from the disk has this in the place of a message. The second form is its end, at the beginning of a backlog. */
+/** A stream that is read from disk has this filler instead of a message. The second form is a filler's tail, at the start of a backlog. */
 const FILLERS = /\*3\r\n\$8\r\nREPLCONF\r\n\$4\r\ncapa\r\n\$\d+\r\nmessage backlog\.*\r\n|^[^*]*[.g]\r\n/g;
 
 export class Histories {
@@ -210,7 +210,7 @@ export class Histories {
     this.notePlaces(text.matchAll(REMOVALS), { replid, offset: base, isRemoval: true });
   }
 
-  /** @param start the place at which the searched text begins */
+  /** @param start the position at which the searched text begins */
   private notePlaces(matches: Iterable<RegExpExecArray>, start: Place): void {
     for (const match of matches) {
       const [whole, keys] = match;

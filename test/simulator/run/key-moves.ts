@@ -1,9 +1,9 @@
 /**
- * Reports the keys that a cluster node takes from another node, and the keys that it deletes because another node has
- * taken them. The product has no event for that, so this module wraps methods of the server's parts.
+ * Reports the keys that a cluster node imports from another node, and the keys that it deletes because another node has imported them. The
+ * product has no event for that, so this module wraps methods of the server's components.
  *
- * A deletion counts as a move if no other reason applies: this node is a loaded master, no command deletes the key, it
- * has not expired as a whole or field by field, and its slot was not lost to another owner.
+ * A deletion counts as a move if no other reason applies: the node is a master that has loaded its data, no command deletes the key,
+ * neither the key nor its last field has expired, and its slot was not lost to another owner.
  */
 import { digestOfEntry } from '../../../src/engine/commands/debug/digest.js';
 import { RESTORED } from '../../../src/engine/persistence/dump-commands.js';
@@ -24,7 +24,7 @@ export function observeKeyMoves(scene: Scene, member: SimulatedMember, { server 
   keyspace.notifiedClasses |= RESTORED.eventClass;
   const keyEvent = keyspace.hooks.keyEvent.bind(keyspace.hooks);
   keyspace.hooks.keyEvent = (entry, event) => {
-    // The source of a whole slot keeps its keys until the end of the move.
+    // The source of an atomic slot migration keeps its keys until the migration ends.
     if (event === RESTORED && decides() && keyspace.hiddenSlots?.hasKey(entry.key) !== true) {
       scene.emit('key-taken', member, entry.key, digestOfEntry(entry, hash));
     }

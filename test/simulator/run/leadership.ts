@@ -1,4 +1,4 @@
-/** Which data servers lead their group, and which ones count in it. */
+/** Which data servers lead their group, and which are in sync. */
 import type { GroupMember } from '../../../src/failover/durable/group-record.js';
 import { compareTerms } from '../../../src/failover/durable/term.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
@@ -76,7 +76,7 @@ function isPlain({ dataService }: SimulatedMember): boolean {
   return dataService?.replication.group.isEnabled === false;
 }
 
-/** Whether a server is gone for good, and its group keeps its vote without counting its copy. It never recovers. */
+/** Whether a server is permanently gone, and its group keeps it as a voter that is not in sync. Such a server never recovers. */
 export function isKeptVoter(scene: Scene, { name, address }: SimulatedMember): boolean {
   if (scene.world.members.some((each) => each.name === name)) return false;
   return scene.dataServers.some(({ service }) => {

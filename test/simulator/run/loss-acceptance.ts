@@ -15,7 +15,7 @@ import { isLeading } from './leadership.js';
 import type { Scene } from './scene.js';
 import { areAllMembersBack } from './self-recovery.js';
 
-/** The group gets time for so many repairs to recover by itself. */
+/** The number of repair rounds in which the group may still recover by itself. */
 const PATIENCE = 4;
 
 interface RunningServer {

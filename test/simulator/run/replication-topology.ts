@@ -58,9 +58,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     return this.operator?.masterName ?? this.masterName;
   }
 
-  /**
-   * A coordinated failover: the master hands over to a replica. The operator watches the replica until it is master.
-   */
+  /** A coordinated failover: the master switches over to a replica. The operator watches the replica until it is master. */
   manualFailover(target: string): void {
     const { world } = this;
     const masterName = this.master();
@@ -99,7 +97,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     throw new Error('only a cluster has slots');
   }
 
-  /** Repeats the present roles for members that missed the orders. The operator of a durable group does that all the time. */
+  /** Reapplies the current roles to members that missed the commands. The operator of a durable group does so continuously. */
   repair(scene: Scene): void {
     if (this.operator !== null) {
       const chosen = this.lossAcceptance.choose(scene, this.world.members);

@@ -158,7 +158,7 @@ class RunSequence implements RunSteps {
     return (await this.agree()) && (await this.write());
   }
 
-  /** Waits until the topology is in order, with repairs by operators. */
+  /** Waits until the topology is healthy, with repairs by operators. */
   private async agree(): Promise<boolean> {
     const { topology, scene } = this;
     const startMs = scene.nowMs;

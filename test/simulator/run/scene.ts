@@ -48,7 +48,7 @@ export interface Violation {
   readonly text: string;
 }
 
-/** How a process ends: by a fault (`replacement`: its disk is lost, too), by an operator's order, or by its own decision. */
+/** How a process ends: by a fault (`replacement`: its disk is lost, too), by an operator's command, or by its own decision. */
 export type Ending = 'kill' | 'power-loss' | 'replacement' | 'shutdown' | 'exit';
 
 /** A data server begins a step that changes the files of its AOF. */
@@ -81,7 +81,7 @@ export interface SceneEvents extends LogEvents {
   undone: (problem: string) => void;
   /** A client of a cluster's proxy got the reply to a command with several keys. */
   split: (command: SplitCommand) => void;
-  /** A client of the proxy sends a message. It notes the answer later. */
+  /** A client of the proxy publishes a message. The client records the reply later. */
   published: (publication: Publication) => void;
   /** A subscriber connects to the proxy. It fills in its messages later. */
   subscribing: (subscription: Subscription) => void;
@@ -94,7 +94,7 @@ export interface SceneEvents extends LogEvents {
   acknowledged: (write: Write) => void;
   /** A client got the reply to WAIT for its latest write. */
   waited: (write: Write, replicas: number) => void;
-  /** A master of a cluster has taken a key from another node; with the digest of the value. */
+  /** A cluster master has imported a key from another node; with the digest of the value. */
   'key-taken': (member: SimulatedMember, key: string, digest: string) => void;
   /** A master of a cluster is about to delete a key because it was moved; with the digest of the value. */
   'key-moved': (member: SimulatedMember, key: string, digest: string) => void;
@@ -102,9 +102,9 @@ export interface SceneEvents extends LogEvents {
   'key-probed': (key: ProbedKey, value: string | null, server: string) => void;
   /** An operator has completed this stage of a slot move. */
   'slot-move': (stage: SlotMoveStage) => void;
-  /** With `--shards`: a server on one machine has begun to move whole slots to a server on the other. */
+  /** With `--shards`: a server on one machine has begun an atomic slot migration to a server on the other. */
   'slots-leaving': (source: string, target: string, slots: SlotSet) => void;
-  /** A node has taken whole slots from another one. */
+  /** A node has imported slots from another node atomically. */
   'slots-taken': (member: SimulatedMember, slots: SlotSet) => void;
   /** Members can now reach an unrelated group at the former address of a server. */
   'unrelated-group': (group: UnrelatedGroup) => void;
@@ -126,7 +126,7 @@ export interface SceneEvents extends LogEvents {
   'mode-switched': (isOn: boolean) => void;
   /** Clients could write while the fault of a trial lasted. */
   'trial-passed': (fault: Fault) => void;
-  /** A trial was left out, because the topology does not promise to pass it. */
+  /** A trial was skipped, because the topology does not guarantee to pass it. */
   'trial-skipped': (reason: string) => void;
   /** The operator has done something without which the members might not have recovered. */
   repaired: (what: string, member: string) => void;
@@ -156,7 +156,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   latestWrite: Write | null = null;
   /** Whether the topology is complete. Until then members that know no others may decide alone. */
   isBuilt = false;
-  /** The machines whose files or disks are damaged, so that their servers may fail to start. */
+  /** The machines with corrupt files or faulty disks, whose servers may fail to start. */
   readonly troubledMachines = new Set<string>();
   /** Whether all faults have ended. From then on everything must work. */
   isHealed = false;
@@ -188,7 +188,7 @@ export class Scene extends EventEmitter<SceneEvents> {
       );
       service.replication.rewind.listeners.push(() => this.emit('rewinding', member));
       observeLogSteps(service.persistence.aof, (step) => this.emit(`log: ${step}`));
-      // These have no events, so their methods are wrapped.
+      // These operations have no events, so their methods are wrapped.
       const { group } = service.replication;
       const acceptLoss = group.acceptLoss.bind(group);
       group.acceptLoss = () => {

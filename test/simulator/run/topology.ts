@@ -26,15 +26,12 @@ export interface SimulatedTopology extends Operators {
   play?(faults: readonly Fault[], steps: RunSteps): Promise<boolean>;
   /** The operator's work after all faults have ended. */
   recover?(steps: RunSteps): Promise<boolean>;
-  /** The step between the end of the passing faults and the end of those that are for good. */
+  /** The step between the end of the transient faults and the end of the permanent ones. */
   endure?(scene: Scene, steps: RunSteps): Promise<boolean>;
   perform?(procedure: Procedure, scene: Scene, steps: RunSteps): boolean | Promise<boolean>;
   clients(scene: Scene): RunClient[];
-  /**
-   * Operator actions that only operators can do. They are called when all faults have ended, and again until everything
-   * is in order.
-   */
+  /** Repairs that need an operator. Called when all faults have ended, and again until the topology is healthy. */
   repair(scene: Scene): void;
-  /** The reason why the topology is not in order; null: it is. */
+  /** The reason why the topology is not healthy; null if it is. */
   findProblem(): string | null;
 }

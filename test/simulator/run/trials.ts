@@ -1,6 +1,6 @@
 /**
- * A trial is a single fault in a topology that is in order. Clients must be able to write while the fault lasts. This
- * file says when a topology promises that, and recognises the writes.
+ * A trial is a single fault in a healthy topology. Clients must be able to write while the fault lasts. This file decides when a topology
+ * guarantees that, and recognises the writes.
  */
 import type { Fault } from '../faults/fault.js';
 import { groupOf } from '../plan/server-names.js';
@@ -11,7 +11,7 @@ import { acknowledgementsAt, isFragile, serversIn, spareReplicas } from './group
 import type { Scene } from './scene.js';
 import { areAllMembersBack } from './self-recovery.js';
 
-/** With fewer masters the others are no majority. */
+/** With fewer masters, the surviving masters are not a majority. */
 const LEAST_MASTERS = 3;
 
 /** Whether the group of this master has enough servers to go on without any one of them. */
@@ -33,7 +33,7 @@ export function isIndispensable({ plan, world }: Scene, name: string): boolean {
   return myself !== undefined && myself.slots.size > 0 && [...myself.replicas].length === 0;
 }
 
-/** Without logs an outage throws all servers back. A voter that is gone may then have more than they, so the group waits for it. */
+/** Without AOFs an outage sets all servers back. A voter that is gone may then have more data than they do, so the group waits for it. */
 export function needsGoneVoter(scene: Scene, master: SimulatedMember, { kind }: Fault): boolean {
   if (kind !== 'outage' || scene.plan.topology.persistence.startsWith('aof')) return false;
   const { record } = master.dataService?.replication.group ?? {};

@@ -1,4 +1,4 @@
-/** Orders a node to move its slots in a range to another one as a whole, with CLUSTER MIGRATESLOTS. */
+/** Tells a node to migrate its slots in a range to another node atomically, with CLUSTER MIGRATESLOTS. */
 import type { Slot } from '../../../src/cluster/view/slots.js';
 import { SLOT_COUNT } from '../../../src/base/resp/key-slot.js';
 import type { SimulatedCluster } from '../world/simulated-cluster.js';
@@ -7,7 +7,7 @@ import { ownerOf, targetOf } from './slot-move.js';
 export interface WholeSlotMove {
   /** The owner of this slot is the source. */
   readonly slot: number;
-  /** The range begins with that slot and has this length. Slots of other nodes in it are left out. */
+  /** The length of the range that begins at `slot`. Slots of other nodes in the range are skipped. */
   readonly count: number;
   /** Name of the node that shall own the slots. */
   readonly target: string;

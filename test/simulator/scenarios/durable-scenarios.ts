@@ -20,7 +20,7 @@ export const MASTER_AND_CLIENT_CUT_OFF: readonly Fault[] = [
   at(1000, 5000, { kind: 'partition', left: ['server-1', 'client-1'], right: null }),
 ];
 
-/** With plain servers this client reads the past and loses its writes. */
+/** With non-durable servers the cut-off client gets stale reads and loses its writes. */
 export function cutOffScenario(seed: string, acknowledgements: number): Plan {
   const plan = sentinelScenario(seed, MASTER_AND_CLIENT_CUT_OFF, { downAfterMs: 500 });
   return asDurable(plan, acknowledgements);
@@ -32,8 +32,8 @@ export function durableScenario(seed: string, faults: readonly Fault[]): Plan {
 }
 
 /**
- * The master is cut off and replaced by server-2. Then the other replica restarts without its data, can reach only the
- * former master, and is ordered to follow it.
+ * The master is cut off and replaced by server-2. Then the other replica restarts without its data, can reach only the former master, and
+ * is told to follow it.
  */
 export const PROMISE_NEEDED: readonly Fault[] = [
   at(1000, 8000, {
@@ -47,7 +47,7 @@ export const PROMISE_NEEDED: readonly Fault[] = [
   at(5300, 0, { kind: 'command', target: 'server-3', args: ['REPLICAOF', 'server-1', '6379'] }),
 ];
 
-/** The master is cut off with the client that reads, and is replaced at once. Everything is quick, so its lease still holds. */
+/** The master is cut off with the reading client, and is replaced immediately, while its lease is still valid. */
 export function promotionWithinLeaseScenario(seed: string): Plan {
   const plan = durableScenario(seed, [
     at(200, 200, {
@@ -70,20 +70,20 @@ export const SECOND_COPY_LOST: readonly Fault[] = [
   at(1500, 4000, { kind: 'pause', target: 'server-1' }),
 ];
 
-/** A replica that is cut off from both others is ordered to lead. */
+/** A replica that is cut off from both other servers is told to become master. */
 export const LONE_CANDIDATE: readonly Fault[] = [
   at(1000, 1500, { kind: 'partition', left: ['server-2'], right: ['server-1', 'server-3'] }),
   at(1300, 0, { kind: 'promotion', target: 'server-2' }),
 ];
 
-/** The master is replaced during a short cut, and learns that while its clients still wait for their replies. */
+/** The master is replaced during a short partition, and learns of it while its clients still wait for their replies. */
 export const REPLACED_WITH_REPLIES: readonly Fault[] = [
   at(1000, 300, { kind: 'partition', left: ['server-1'], right: ['server-2', 'server-3'] }),
   at(1000, 2000, { kind: 'partition', left: ['server-1'], right: ['failover-operator'] }),
   at(1010, 0, { kind: 'promotion', target: 'server-2' }),
 ];
 
-/** server-3 votes for server-2, and no order takes it from the old master. */
+/** server-3 votes for server-2, and no command detaches it from the old master. */
 export const VOTER_STAYS_WITH_MASTER: readonly Fault[] = [
   at(950, 0, { kind: 'command', target: 'server-1', args: ['CLIENT', 'PAUSE', '200', 'WRITE'] }),
   at(1000, 2000, { kind: 'partition', left: ['server-1'], right: ['server-2', 'failover-operator'] }),
@@ -111,7 +111,7 @@ export const STRANGER_JOINS: readonly Fault[] = [
     left: ['server-1', 'server-4'],
     right: ['server-2', 'server-3', 'failover-operator', 'client-1', 'client-3'],
   }),
-  // So this client finds the old master again at once.
+  // The firewall makes client-2 find the old master again immediately.
   at(1000, 5000, { kind: 'firewall', target: 'server-2', rejected: ['client-2'] }),
   at(1000, 5000, { kind: 'firewall', target: 'server-3', rejected: ['client-2'] }),
   at(1050, 4000, { kind: 'guest', target: 'server-4' }),

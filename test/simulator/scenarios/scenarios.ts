@@ -76,7 +76,7 @@ export function sentinelScenario(
   };
 }
 
-/** The same without sentinels. */
+/** As {@link sentinelScenario}, without sentinels. */
 export function replicationScenario(
   seed: string,
   faults: readonly Fault[],
@@ -178,8 +178,8 @@ export const LATE_MOVE: readonly Fault[] = [
 ];
 
 /**
- * In a cluster scenario: a whole slot moves from m1 to m2 over a link with a latency of 100 ms. m2 takes the slot at about
- * 4100 ms, and m1 learns of it 100 ms later.
+ * In a cluster scenario: a slot migrates atomically from m1 to m2 over a link with a latency of 100 ms. m2 takes ownership at about 4100
+ * ms, and m1 learns of it 100 ms later.
  */
 export const WHOLE_MOVE: readonly Fault[] = [
   at(1000, 7000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 100, maxMs: 100 }),
@@ -207,7 +207,7 @@ export const OUTBID_MOVE: readonly Fault[] = [
 export const EMPTY_MASTER: readonly Fault[] = [at(3000, 200, { kind: 'kill', target: 'server-1' })];
 export const WITHOUT_PERSISTENCE = { downAfterMs: 3000, persistence: 'none' } as const;
 
-/** The master saves a snapshot, takes further writes, and restarts before it is suspected. */
+/** The master saves a snapshot, accepts further writes, and restarts before it is suspected. */
 export function oldSnapshotScenario(seed: string): SentinelPlan {
   const faults = [
     at(0, 0, { kind: 'setting', name: 'save', value: '3600 1', targets: ALL_SERVERS, gapMs: 0 }),

@@ -1,4 +1,4 @@
-/** Explicit plans for `vedette serve`. node-1 is the first master. A member that has no end of its fault never returns. */
+/** Explicit plans for `vedette serve`. node-1 is the first master. A member whose fault has no end never returns. */
 import { FOR_GOOD, type Fault, type FaultDetail } from '../faults/fault.js';
 import type { PlannedMembers, ServedPlan } from '../plan/plan.js';
 import { at } from './scenarios.js';
@@ -42,7 +42,7 @@ export function servedScenario(
 export interface ServedScenario {
   readonly faults: readonly Fault[];
   readonly members?: Partial<PlannedMembers>;
-  /** What the table says while the missing members stay away. */
+  /** What serve/majority-table.ts requires while the missing members stay down. */
   readonly result: 'serves' | 'waits';
 }
 
@@ -181,7 +181,7 @@ export function witnessChange(seed: string, shape: 'witness' | 'three' = 'witnes
   };
 }
 
-/** The new member needs some seconds for its copy, as with much data. */
+/** The new member needs several seconds for its full resynchronization, as with a large dataset. */
 export function slowReplacementInCluster(seed: string): ServedPlan {
   return {
     ...servedScenario(seed, [], { shape: 'cluster', directives: ['repl-diskless-sync-delay 4'] }),

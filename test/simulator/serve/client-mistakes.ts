@@ -1,4 +1,4 @@
-/** Clients that stall or kill a server of a group that is in order, or take all its connections. They may hurt only themselves. */
+/** Clients that stall or kill a server of a healthy group, or exhaust its connections. Only these clients may be affected. */
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError } from '../../../src/client/reply.js';
 import { CLIENT_PORT, addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
@@ -8,15 +8,15 @@ import type { ServedWorld } from './served-world.js';
 const ENDLESS_MS = 600_000;
 const ENDLESS = `slow:${ENDLESS_MS}`;
 const RETRIES = 3;
-/** The connections that are left when the clients begin to take them. */
+/** The number of connections that are still free when the clients begin to exhaust them. */
 const FREE_CONNECTIONS = 5;
 
 export interface ClientMistake {
-  /** A word that the status must have in its reasons; null if the group is in order again at once. */
+  /** A word that the status must have in its reasons; null if the group is healthy again immediately. */
   readonly cause: string | null;
   /** The clients have got their replies. */
   readonly isOver: () => boolean;
-  /** The promise that was broken; null if there is none. */
+  /** Describes the guarantee that was violated; null if none was. */
   readonly findBreach: () => string | null;
   /** The clients leave. */
   readonly fix: () => void;
@@ -43,7 +43,10 @@ export function isClientMistake(name: string): name is ClientMistakeName {
   return Object.hasOwn(CLIENT_MISTAKES, name);
 }
 
-/** The command goes through the member's proxy. @param mostServers it may stall or kill so many */
+/**
+ * A client that sends a harmful command through the member's proxy.
+ * @param maxServers the number of servers that the command may stall or kill
+ */
 function harmful(words: readonly string[], mostServers: number, cause: string | null, retries = 0): Make {
   return (world, host) => {
     const hurt: string[] = [];
@@ -73,7 +76,7 @@ function harmful(words: readonly string[], mostServers: number, cause: string | 
   };
 }
 
-/** Then the server of another member restarts, and needs a connection too. */
+/** Clients exhaust a server's connections. Then the server of another member restarts, and needs a connection too. */
 function takeAllConnections(world: ServedWorld, host: string): ClientMistake {
   const { server } = world.serverOf(host)!;
   const { maxclients } = server.config.values;

@@ -1,4 +1,4 @@
-/** Harm to single files in the folder of a member that does not run. */
+/** Corrupts single files in the data directory of a stopped member. */
 import { join } from 'node:path';
 import { DIRECTORY, type ServedWorld } from './served-world.js';
 
@@ -22,7 +22,7 @@ export const HARMS = ['zeros', 'cut', 'emptied', 'removed', 'older'] as const;
 /** `flipped`: one bit of an argument changes, so the file stays well-formed. */
 export type Harm = (typeof HARMS)[number] | 'flipped';
 
-/** The texts by path. */
+/** The contents of the matching files, by path. */
 export function readFiles(world: ServedWorld, host: string, pattern: RegExp): Map<string, string> {
   const { disk } = world.virtualWorld.host(host);
   const paths = filesOf(world, host, DIRECTORY).filter((path) => pattern.test(path));
@@ -59,7 +59,7 @@ function withFlippedBit(text: string): string {
   return text.replace(firstValueByte, (byte) => String.fromCharCode(byte.charCodeAt(0) ^ 1));
 }
 
-/** Without those that were set aside. */
+/** The files in a directory, except those that were set aside. */
 function filesOf(world: ServedWorld, host: string, directory: string): string[] {
   const { disk } = world.virtualWorld.host(host);
   if (disk.status(directory) === null) return [];

@@ -1,6 +1,6 @@
 /**
- * The acknowledged writes that a group of `vedette serve` may lose: those whose loss an operator has accepted, and with `everysec`
- * the unsynced ones, if all copies that can have confirmed them have lost them.
+ * The acknowledged writes that a group of `vedette serve` may lose: those whose loss an operator has accepted, and with `everysec` the
+ * unsynced ones, if all servers that can have confirmed them have lost them.
  */
 import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
@@ -9,16 +9,16 @@ import { acknowledgementsOf } from './majority-table.js';
 import type { WatchedMachine } from './watched-machine.js';
 
 /**
- * How a copy may have lost a write that it had.
+ * How a server may have lost a write that it had.
  *
- * - `awaited`: it has lost power while it surely counted, and is not back. It may still have the write, so the group must wait.
- * - `power`: it has lost power, and has come back without the write, or may not have counted.
+ * - `awaited`: it has lost power while it was certainly in sync, and is not back. It may still have the write, so the group must wait.
+ * - `power`: it has lost power, and has come back without the write, or may not have been in sync.
  */
 type Loss = 'awaited' | 'power' | 'disk';
 
 export class ExcusedLosses {
   private readonly accepted = new Set<Write>();
-  /** The writes that enough copies may have lost, and that no other copy keeps. */
+  /** The writes that enough servers may have lost, and that no other server holds. */
   private readonly endangered = new Set<Write>();
   private readonly losses = new Map<Write, Map<WatchedMachine, Loss>>();
 
@@ -95,7 +95,7 @@ export class ExcusedLosses {
   }
 }
 
-/** Whether these copies can have acknowledged a write without any other one. */
+/** Whether these servers can have acknowledged a write without any other server. */
 function mayHaveConfirmed(copies: readonly WatchedMachine[], group: readonly WatchedMachine[]): boolean {
   if (!group.some(({ isWitness }) => isWitness)) return copies.length > acknowledgementsOf(group);
   return group.every((each) => each.isWitness || copies.includes(each) || !each.surelyCounts);

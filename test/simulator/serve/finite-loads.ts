@@ -1,4 +1,4 @@
-/** Workloads that take much CPU time, and end. They may slow a group down, and nothing more. */
+/** CPU-heavy workloads of limited duration. They may slow a group down, but must have no other effect. */
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError } from '../../../src/client/reply.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
@@ -17,7 +17,7 @@ const SCRIPT =
   "for i = 1, ARGV[1] do redis.call('INCR', KEYS[2]) redis.call('LRANGE', KEYS[1], 0, 0) for j = 1, 20000 do end end";
 
 const read = (costMs: number): Words => ['LRANGE', costlyKey(LOAD_TAG, Math.round(costMs)), '0', '0'];
-/** Its key differs from that of any read, which needs another type. */
+/** A write uses a different key than any read, because reads need another value type. */
 const write = (costMs: number): Words => ['MSET', costlyKey(LOAD_TAG, Math.round(costMs) + 0.5), 'value'];
 const repeated = <Item>(totalMs: number, item: Item): Item[] =>
   Array.from({ length: totalMs / SHORT_MS }, () => item);

@@ -1,4 +1,4 @@
-/** Links and clocks that are half broken. */
+/** Gray failures: degraded links and wrong clocks. */
 import type { Impairment } from '../../../src/base/platform/virtual/network/impairments.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
 import type { Undo } from '../faults/fault.js';
@@ -52,7 +52,7 @@ export const GRAY_TRIALS = [
   'clock step everywhere',
 ] as const;
 
-/** Random plans do not draw these, because their large values exceed the shrunk knobs. */
+/** Random plans do not draw these trials, because their large values exceed the shrunk knobs. */
 const HEAVY_TRAFFIC_TRIALS = [
   'heavy traffic over a lossy link',
   'flapping link under heavy traffic',

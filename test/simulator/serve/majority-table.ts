@@ -4,22 +4,22 @@
 export interface MemberFacts {
   readonly isWitness: boolean;
   /**
-   * `unsure`: it may have lost writes that it had confirmed, by a power failure or a failing disk. `empty`: it has lost its disk.
-   * Kills and orderly stops leave it `whole`.
+   * `unsure`: the member may have lost writes that it had confirmed, by a power failure or a failing disk. `empty`: it has lost its disk.
+   * Kills and graceful shutdowns leave it `whole` (intact).
    */
   readonly state: 'whole' | 'unsure' | 'empty';
-  /** The group has served for some seconds without it, and it has not been back since. */
+  /** The group has served for some seconds without this member, which has not been back since. */
   readonly isLeftOut: boolean;
-  /** No other copy has had a chance to go on without it since it was last seen to keep up. */
+  /** No other server has had a chance to continue without this member since it was last seen to keep up. */
   readonly surelyCounts: boolean;
 }
 
-/** How many copies besides the master confirm a write while all work. */
+/** How many replicas confirm a write while all servers work. */
 export function acknowledgementsOf(members: readonly MemberFacts[]): number {
   return Math.max(1, Math.floor((members.filter(({ isWitness }) => !isWitness).length - 1) / 2));
 }
 
-/** Whether two copies that are cut off from each other must serve if both reach the witness. It is open which one goes on. */
+/** Whether two data members that are cut off from each other must serve if both reach the witness. Either one may continue. */
 export function mustServeApart(members: readonly MemberFacts[]): boolean {
   return members.some(({ isWitness }) => isWitness) && members.every(({ state }) => state === 'whole');
 }
@@ -32,10 +32,10 @@ export function mustServe(members: readonly MemberFacts[], present: readonly Mem
   if (members.length === 2) return present.length === 2 && (voters.length === 2 || whole.length > 0);
   if (2 * voters.length <= members.length) return false;
   const counted = members.filter(({ isWitness, isLeftOut }) => !isWitness && !isLeftOut);
-  // Waiting brings nothing when every copy that counts is there.
+  // Waiting gains nothing when every in-sync server is present.
   if (counted.every((copy) => voters.includes(copy))) return true;
-  // Beside a witness a copy may have gone on alone.
+  // In a group with a witness, one server may have continued alone.
   if (members.some(({ isWitness }) => isWitness)) return whole.some(({ surelyCounts }) => surelyCounts);
-  // Every set of copies that can have confirmed a write has a whole one among those that are present.
+  // Every set of servers that can have confirmed a write must include an intact server that is present.
   return counted.filter((copy) => !whole.includes(copy)).length <= acknowledgementsOf(members);
 }

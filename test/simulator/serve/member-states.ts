@@ -2,7 +2,7 @@
 import type { MemberState } from '../../../src/member/directory/folder.js';
 import { DIRECTORY, type ServedWorld } from './served-world.js';
 
-/** By machine. It lacks those whose file is missing or corrupt. */
+/** The stored member states, by machine. Machines whose file is missing or corrupt are omitted. */
 export function storedStates(world: ServedWorld): Map<string, MemberState> {
   const states = new Map<string, MemberState>();
   for (const host of world.machines.keys()) {

@@ -1,4 +1,4 @@
-/** Slips of an operator and faults of a disk at one member of a group that is in order. None may hurt the other members. */
+/** Operator mistakes and disk faults at one member of a healthy group. None may affect the other members. */
 import type { DiskOperation } from '../../../src/base/platform/virtual/index.js';
 import { DAMAGED_FILES, damageFiles, readFiles, writeFiles } from './damage.js';
 import type { ServedOptions, ServedWorld } from './served-world.js';
@@ -7,11 +7,11 @@ import { divergeAndRepair } from './divergence.js';
 const STOP_MS = 30_000;
 
 export interface MadeMistake {
-  /** The machines that must not be ready and must say why, and the title of their trouble. Null if the member repairs itself. */
+  /** The machines that must not be ready and must report why, and the title of their error. Null if the member repairs itself. */
   readonly trouble: { readonly hosts: readonly string[]; readonly title: string } | null;
   /** The machines outside the group that have been started. */
   readonly outsiders: readonly string[];
-  /** The step that the trouble names. */
+  /** Applies the fix that the error recommends. */
   readonly fix: () => void;
 }
 

@@ -1,4 +1,4 @@
-/** Whether the servers of a group or a shard have one master, and its whole stream. */
+/** Whether the servers of a group or a shard have one master, and its complete replication stream. */
 import type { ServedWorld } from './served-world.js';
 
 export function findReplicationProblem(

@@ -11,7 +11,7 @@ import { CLIENT_PORT } from '../../../src/member/model/member-list.js';
 import { PASSWORD, type ServedWorld } from './served-world.js';
 
 const THINK_MS = 50;
-/** A frozen machine never answers. */
+/** A frozen machine never responds, so the client needs a timeout. */
 const PATIENCE_MS = 20_000;
 const CONNECT_MS = 500;
 
@@ -24,7 +24,7 @@ export class ServedClient {
   longestPauseMs = 0;
   password = PASSWORD;
   thinkMs = THINK_MS;
-  /** For later connections. */
+  /** The reply timeout for later connections. */
   patienceMs = PATIENCE_MS;
   private readonly process: VirtualProcess;
   private connection: ClientConnection | null = null;

@@ -1,6 +1,6 @@
 /**
- * Follows the facts about the members that keep the clients' keys: who runs, who reaches whom, who may have lost data, and how long
- * a member has been away. majority-table.ts says what follows from them.
+ * Tracks the ground truth about the members that store the clients' keys: who runs, who reaches whom, who may have lost data, and how long
+ * a member has been absent. majority-table.ts derives the requirements from it.
  */
 import type { PlannedMembers } from '../plan/plan.js';
 import { groupMachinesOf, machinesOf, witnessesOf } from '../plan/server-names.js';
@@ -13,7 +13,7 @@ import { KEEPING_UP_MS, ServedMachines } from './served-machines.js';
 import type { ServedWorld } from './served-world.js';
 import { WatchedMachine } from './watched-machine.js';
 
-/** With a longer time between two writes the group has not served all along. */
+/** A longer gap between two writes means that the group has not served continuously. */
 const LONGEST_GAP_MS = 1500;
 
 export class ServedGroup extends ServedMachines {
@@ -23,10 +23,10 @@ export class ServedGroup extends ServedMachines {
   private group: readonly WatchedMachine[] = [];
   /** The other shards of a cluster. The clients' shard must serve without them. */
   private bystanders: readonly WatchedMachine[] = [];
-  /** A member that is away for this time no longer counts. */
+  /** A member that is absent for this time is no longer in sync. */
   private readonly awayMs: number;
   private followedMs = 0;
-  /** The first and the last write since which the group has served without a change. */
+  /** The start and the last write of the period in which the group has served without a change. */
   private service: { readonly sinceMs: number; last: Write } | null = null;
 
   constructor(scene: Scene, world: ServedWorld, plan: PlannedMembers) {
@@ -66,7 +66,7 @@ export class ServedGroup extends ServedMachines {
     return this.losses.excuseOf(write);
   }
 
-  /** Begins anew with members that are all in order. */
+  /** Starts tracking anew, with members that are all healthy. */
   watch(group: readonly string[], bystanders: readonly string[], witnesses: readonly string[]): void {
     const watched = (name: string): WatchedMachine =>
       new WatchedMachine(this.world, name, witnesses.includes(name));
@@ -180,7 +180,7 @@ export class ServedGroup extends ServedMachines {
     }
   }
 
-  /** Whether this copy is a master that can ask another voter to let it go on without a member. */
+  /** Whether this server is a master that can ask another voter for permission to continue without a member. */
   private mayGoOn(copy: WatchedMachine): boolean {
     const isAsked = ({ name }: WatchedMachine): boolean =>
       name !== copy.name && this.world.isRunning(name) && this.reaches(copy.name, name);
@@ -208,7 +208,7 @@ export class ServedGroup extends ServedMachines {
     const { sinceMs, last } = this.service;
     this.service.last = write;
     for (const machine of this.group) {
-      // The only copy beside a witness may be cut off, and still be the one that serves.
+      // The only data member of a group with a witness may be cut off, and still be the one that serves.
       if (
         this.isAway(machine) &&
         nowMs - sinceMs >= this.awayMs &&
@@ -216,7 +216,7 @@ export class ServedGroup extends ServedMachines {
         !machine.has(write)
       ) {
         machine.isLeftOut = true;
-        // The others have confirmed everything that it may have lost.
+        // The other members have confirmed everything that this machine may have lost.
         if (machine.state === 'unsure') machine.state = 'whole';
       }
       const isThere =

@@ -10,7 +10,7 @@ import { processName, type ServedWorld } from './served-world.js';
 import type { WatchedMachine } from './watched-machine.js';
 
 const LOOK_MS = 50;
-/** A service manager starts a member again this long after it has ended itself. */
+/** A service manager restarts a member this long after it has exited by itself. */
 const RESTART_MS = 1000;
 /** A member ends within this time after SIGTERM, unless another fault holds it up. */
 export const STOP_LIMIT_MS = 15_000;
@@ -40,7 +40,7 @@ export class ServedInjection extends Injection {
     this.look();
   }
 
-  /** Members need no operator to start their parts or to find their master. */
+  /** Members need no operator to start their components or to find their master. */
   override repair(): void {}
 
   override findProblem(): string | null {
@@ -188,7 +188,7 @@ export class ServedInjection extends Injection {
     this.world.virtualWorld.host(machine.name).switchOff();
   }
 
-  /** The table takes a harmed file for a lost disk, unless the member can do without that file. */
+  /** majority-table.ts treats a corrupt file as a lost disk, unless the member can do without that file. */
   private damage(machine: WatchedMachine, file: DamagedFile, harm: Harm): Undo | null {
     const { world, scene } = this;
     const { name } = machine;
@@ -275,7 +275,7 @@ export class ServedInjection extends Injection {
     world.start(name);
   }
 
-  /** The work of the service manager. */
+  /** Does the periodic work of the service manager. */
   private look(): void {
     const { world, scene } = this;
     for (const [machine, stop] of this.stops) this.followStop(machine, stop);

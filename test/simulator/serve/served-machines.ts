@@ -11,7 +11,7 @@ import type { WatchedMachine } from './watched-machine.js';
 export const KEEPING_UP_MS = 2000;
 
 export abstract class ServedMachines {
-  /** Called at each {@link look}. */
+  /** Called at each {@link poll}. */
   readonly onLook: (() => void)[] = [];
   /** A group that must serve acknowledges a write within this time. */
   readonly outageLimitMs: number;
@@ -23,7 +23,7 @@ export abstract class ServedMachines {
   localClients: readonly LocalClient[] = [];
   /** A shard has lost more data than it tolerates, or an operator has given some up. Only a careless operator's plans get there. */
   isBeyondGuarantees = false;
-  /** Those that keep the clients' keys. */
+  /** The machines that store the clients' keys. */
   abstract readonly machines: readonly WatchedMachine[];
 
   constructor(
@@ -42,14 +42,14 @@ export abstract class ServedMachines {
   abstract excuseOf(write: Write): Excuse | null;
   /** The members at which a local client must be able to write now. */
   abstract findCore(): string[];
-  /** The facts and the members' own words, for the text of a violation. */
+  /** The ground truth and the members' own reports, for the text of a violation. */
   abstract describe(): string;
 
   machineOf(name: string): WatchedMachine | undefined {
     return this.allMachines.find((each) => each.name === name);
   }
 
-  /** Called before any change of the facts. */
+  /** Called before any change of the ground truth. */
   noteChange(): void {
     this.follow();
     this.changedMs = this.scene.nowMs;
@@ -65,7 +65,7 @@ export abstract class ServedMachines {
     for (const machine of this.allMachines) machine.knowsAddresses = false;
   }
 
-  /** Called often, so that the facts follow the time. */
+  /** Called frequently, to keep the ground truth up to date. */
   look(): void {
     this.follow();
     if (this.scene.isBuilt) for (const listener of this.onLook) listener();

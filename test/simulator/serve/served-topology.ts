@@ -1,4 +1,4 @@
-/** Builds the members of `vedette serve` of a plan, and demands that they serve while faults stay for good. */
+/** Builds the members of `vedette serve` for a plan, and requires that they serve during permanent faults. */
 import { CLIENT_PORT } from '../../../src/member/model/member-list.js';
 import type { Procedure } from '../faults/fault.js';
 import { groupMachinesOf, machinesOf, SHARD_SIZE } from '../plan/server-names.js';
@@ -15,7 +15,7 @@ import { MemberTopology } from './member-topology.js';
 
 /** Hash tags whose slots belong to the first of three shards. */
 const FIRST_SHARD_TAGS = ['{b}', '{f}'];
-/** A group that may wait is watched for so many timeouts and a second, in which it must not serve with a loss. */
+/** A group that may wait is watched for this many timeouts plus a second, during which it must not serve with a loss. */
 const WAITING_TIMEOUTS = 3;
 const ORDER_INTERVAL_MS = 5000;
 
@@ -54,7 +54,7 @@ export class ServedTopology extends MemberTopology {
   async endure(scene: Scene, steps: RunSteps): Promise<boolean> {
     const { group } = this;
     const { acceptsLoss, downAfterMs } = this.plan.topology;
-    // A stop that a fault holds up for good is no obstacle.
+    // A shutdown that a permanent fault blocks does not fail the run.
     void this.served.holdsWithin(() => this.injection?.findProblem() === null, group.outageLimitMs);
     const sinceMs = scene.nowMs;
     const hasServed = (): boolean => (scene.latestWrite?.sentMs ?? 0) > sinceMs;
@@ -80,7 +80,7 @@ export class ServedTopology extends MemberTopology {
     return perform(new Steps(scene, this.group, this.roster), procedure);
   }
 
-  /** Within the promise the operator does nothing, so a group that needs one breaks `liveness`. */
+  /** Within the guarantees the operator does nothing, so a group that needs an operator violates `liveness`. */
   repair(scene: Scene): void {
     if (this.group.findMajority() === null && this.group.mayAcceptLoss()) this.acceptLoss(scene);
   }
@@ -111,7 +111,7 @@ export class ServedTopology extends MemberTopology {
     return group;
   }
 
-  /** Runs the command that a member's note names, if there is one. */
+  /** Runs the command that a member's condition recommends, if there is one. */
   private acceptLoss(scene: Scene): void {
     const { served } = this;
     const notes = this.roster.hosts.flatMap((host) => served.notesOf(host));
@@ -125,7 +125,10 @@ export class ServedTopology extends MemberTopology {
     if (refusal !== null) scene.emit('noted', `${host} refuses: ${refusal}`);
   }
 
-  /** While a member keeps damaged files, `accept-loss` is not named. Its own note tells the operator to empty its folder first. */
+  /**
+   * While a member has corrupt files, no condition recommends `accept-loss`. The member's condition tells the operator to empty its
+   * directory first.
+   */
   private giveUpDamagedFiles(scene: Scene): void {
     const { served, group } = this;
     const damaged = group.machines.find(

@@ -1,4 +1,4 @@
-/** Members of `vedette serve` on virtual machines. Each machine runs the member's process, and the parts that it starts. */
+/** Members of `vedette serve` on virtual machines. Each machine runs the member's process, and the components that it starts. */
 import { ClientConnection } from '../../../src/client/connection.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import { createLogger, type LogLevel } from '../../../src/base/log/logger.js';
@@ -36,7 +36,7 @@ export const DIRECTORY = '/data';
 export const PASSWORD = 'secret';
 export const MEMBERS_PATH = '/etc/vedette-members';
 const CONFIG_PATH = '/etc/vedette.conf';
-/** The time from the spawn of a part to its first instruction. */
+/** The time from the spawn of a component to its first instruction. */
 const PART_START_MS = 120;
 const LOOK_MS = 20;
 const QUOTA_PERIOD_MS = 100;
@@ -71,7 +71,7 @@ export interface ServedOptions {
   readonly shardLabel?: string;
   readonly clock?: ClockPlan;
   readonly downAfterMs?: number;
-  /** As without `--down-after`. */
+  /** The member behaves as without `--down-after`. */
   readonly watchesMachines?: boolean;
   /** By default as for the flag: 30 s with `watchesMachines`, and none without. */
   readonly busyTimeoutMs?: number;
@@ -85,7 +85,7 @@ export interface ServedMachine {
   passwords: readonly string[];
   process: VirtualProcess;
   member: Member | null;
-  /** The reason why the member has ended by itself. */
+  /** The reason why the member has exited by itself. */
   failure: ServeError | null;
 }
 
@@ -100,10 +100,10 @@ export class ServedWorld {
   readonly virtualWorld: VirtualWorld;
   /** The servers and sentinels. A server has the name of its machine. */
   readonly parts: SimulatedWorld;
-  /** Called for each part's process as soon as it exists. */
+  /** Called for each component's process as soon as it exists. */
   onSpawn: (kind: PartKind, process: VirtualProcess) => void = () => undefined;
   readonly machines = new Map<string, ServedMachine>();
-  /** By the name of a part's process: tells its member that it has ended. */
+  /** By the name of a component's process: notifies its member of the exit. */
   private readonly exitListeners = new Map<string, (how: string) => void>();
   /** By the name of the process. */
   private readonly latestParts = new Map<string, SimulatedMember>();
@@ -158,7 +158,7 @@ export class ServedWorld {
     }
   }
 
-  /** Starts a proxy without a member. */
+  /** Starts a sidecar proxy without a member. */
   startFront(host: string, options: ServedOptions, settings: Partial<FrontSettings> = {}): Front {
     const process = this.virtualWorld.createProcess(host);
     const access = { ...accessOf(options, () => [PASSWORD]), ...settings };
@@ -209,7 +209,7 @@ export class ServedWorld {
     this.machine(host).process.signal('SIGTERM');
   }
 
-  /** SIGKILL to the member, whose parts end with it. */
+  /** Sends SIGKILL to the member, whose components exit with it. */
   kill(host: string): void {
     this.announceEnd(host, 'kill');
     for (const process of [...this.virtualWorld.host(host).processes]) process.kill();
@@ -232,7 +232,7 @@ export class ServedWorld {
     return () => processes.forEach((process) => process.resume());
   }
 
-  /** Lets time pass, of which these machines run a fifth, as under a container's quota. */
+  /** Advances time while these machines run for only a fifth of it, as under a container's CPU quota. */
   starve(hosts: () => readonly string[], forMs: number): void {
     for (const endMs = this.nowMs + forMs; this.nowMs < endMs; this.advance(0.2 * QUOTA_PERIOD_MS)) {
       const resumptions = hosts().map((host) => this.freeze(host));
@@ -254,7 +254,7 @@ export class ServedWorld {
     disk.syncDirectory('/');
   }
 
-  /** Gives an operator's order. Returns the refusal, or null. */
+  /** Sends an admin command. Returns the refusal, or null. */
   order(host: string, order: Order, subject?: string, password?: string): string | null {
     const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
     let outcome: string | null | undefined;
@@ -269,7 +269,7 @@ export class ServedWorld {
     return outcome ?? null;
   }
 
-  /** As {@link order}, without letting time pass. */
+  /** As {@link adminCommand}, without advancing time. */
   sendOrder(
     process: VirtualProcess,
     host: string,

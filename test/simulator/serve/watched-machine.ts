@@ -3,7 +3,7 @@ import type { Write } from '../workload/write-ledger.js';
 import type { MemberFacts } from './majority-table.js';
 import type { ServedWorld } from './served-world.js';
 
-/** `everysec` promises that older writes are on the disk. */
+/** `everysec` guarantees that writes older than this are on disk. */
 export const UNSYNCED_MS = 2000;
 
 export class WatchedMachine implements MemberFacts {
@@ -11,11 +11,11 @@ export class WatchedMachine implements MemberFacts {
   isLeftOut = false;
   surelyCounts = true;
   /**
-   * Beside a witness: it was silent as the master, and has not kept up since. An election without it can end after its return, and
-   * the winner goes on alone at once.
+   * In a group with a witness: the machine was unresponsive as the master, and has not kept up since. An election without it can end after
+   * its return, and the winner immediately continues alone.
    */
   mayBeReplaced = false;
-  /** The faults of its disk, and those that make it stop or stand still. */
+  /** The numbers of active faults of its disk, and of faults that stop or stall it. */
   diskFaults = 0;
   standstills = 0;
   /** Its processes have run long enough to have looked up the present addresses of the others. */
@@ -26,7 +26,7 @@ export class WatchedMachine implements MemberFacts {
   /** Since when its server has run with a working disk, and since when it has kept up with the master; null: it does not. */
   syncingSinceMs: number | null = null;
   keepingUpSinceMs: number | null = null;
-  /** Its last server had loaded its data, and has shut down in order. */
+  /** Its last server had loaded its data, and has shut down gracefully. */
   hasStoppedInOrder = false;
   private lastWrites: ReadonlySet<Write> = new Set();
   private readonly formerWrites = new Set<Write>();
@@ -37,7 +37,7 @@ export class WatchedMachine implements MemberFacts {
     public isWitness: boolean,
   ) {}
 
-  /** The member runs, and nothing keeps it from working. It is its own job to start its parts. */
+  /** The member runs, and no fault keeps it from working. Starting its components is the member's job. */
   get isUp(): boolean {
     return this.world.isRunning(this.name) && this.diskFaults === 0 && this.standstills === 0;
   }

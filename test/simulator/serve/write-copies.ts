@@ -13,7 +13,7 @@ import { DIRECTORY, type ServedWorld } from './served-world.js';
 
 const KEYS = new RegExp(`${KEY_PREFIX}\\d+\\{\\w\\}`, 'g');
 
-/** Valid for one moment, because it reads each directory only once. */
+/** Valid for one point in time, because it reads each directory only once. */
 export class WriteCopies {
   private readonly keysByDirectory = new Map<string, ReadonlySet<string>>();
 

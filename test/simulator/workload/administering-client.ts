@@ -11,7 +11,7 @@ import type { RunClient } from './client.js';
 /** No rule depends on these directives, and no default reaches the first value. */
 const DIRECTIVES = ['acllog-max-len', 'slowlog-max-len'] as const;
 const FIRST_VALUE = 1000;
-/** After so many changes another user follows, so that some users keep an old value to the end. */
+/** The client moves on to another user after this many changes, so that some users keep an old value to the end. */
 const CHANGES_PER_USER = 6;
 const CONNECT_MS = 1000;
 /** Longer than a member waits for its turn or for the others. */
@@ -25,7 +25,7 @@ export interface SentChange {
   readonly subject: ChangedSubject;
   /** The value of a directive, or the only pattern of a user's keys; null deletes the user. */
   readonly value: number | null;
-  /** `refused`: the error has promised that nothing has changed. */
+  /** `refused`: the error guarantees that nothing has changed. */
   outcome: 'unknown' | 'refused' | 'acknowledged';
   answeredMs: number;
 }

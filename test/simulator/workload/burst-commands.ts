@@ -22,7 +22,7 @@ export interface Operands {
   readonly key: string;
   /** A value of any size that no other exchange has. */
   readonly value: string;
-  /** The same, but short. */
+  /** A short value that no other exchange has. */
   readonly word: string;
   /** Whether the reply is null, or exactly one of the values that were written to the list. */
   readonly isElement: (reply: Reply) => boolean;
@@ -90,7 +90,7 @@ export const FORMS: readonly Form[] = [
   () => other(step(['HELLO', '2'], beginsWith('server'))),
   () => other(step(['WAIT', '1', '50'], isNumber)),
   () => other(step(['WAITAOF', '0', '1', '50'], (reply) => Array.isArray(reply) && reply.every(isNumber))),
-  // A session does not keep the replies of these two.
+  // A session does not retain the replies of the next two forms.
   ({ word }) => other(step(['UNKNOWN', word], isErrorWith('unknown command'))),
   () => other(step(['CONFIG', 'GET', 'databases'], beginsWith('databases'))),
   ({ key }) => other(step(['HSCAN', `${key}-missing`, '0'], beginsWith('0'))),

@@ -56,7 +56,7 @@ export abstract class WorkloadClient implements RunClient {
       connectTimeoutMs: CALL_TIMEOUT_MS,
       callTimeoutMs: CALL_TIMEOUT_MS,
     });
-    // If this fails, the next command gets NOAUTH, and the client leaves.
+    // If AUTH fails, the next command gets NOAUTH, and the client disconnects.
     if (password !== null) connection.ask(['AUTH', password], () => undefined);
     return connection;
   }

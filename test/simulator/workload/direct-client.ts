@@ -1,4 +1,4 @@
-/** A client that an operator tells which server is the master. */
+/** A client that learns from an operator which server is the master. */
 import type { ClientConnection } from '../../../src/client/connection.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import { oneOf } from '../plan/draw.js';

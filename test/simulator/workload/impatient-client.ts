@@ -8,7 +8,7 @@ import type { RunClient } from './client.js';
 import { judgeClosing } from './proxy-closings.js';
 import { logIn } from './proxy-user.js';
 
-/** Shorter than any failover after a silence. */
+/** The reply timeout, which is shorter than any failover of an unresponsive master. */
 const PATIENCE_MS = 150;
 /** The end of a connection has reached the proxy after this time. */
 const NOTICE_MS = 20;
@@ -57,7 +57,7 @@ export class ImpatientClient implements RunClient {
 
   private connect(): CommandLink {
     const judge = judgeClosing(this.scene, `the proxy has disconnected ${this.name}`);
-    // The client goes on when its patience ends.
+    // The client continues when its timeout expires.
     const onClose = (): void => {
       judge();
       this.link = null;

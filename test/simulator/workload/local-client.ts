@@ -45,7 +45,7 @@ export class LocalClient {
     const { port } = addressOf(parseMemberName(this.host), isCluster === true ? 'proxy' : 'clients');
     const address = { host: process.host.address, port };
     const connection = new ClientConnection(process, { address, callTimeoutMs: PATIENCE_MS });
-    // If this fails, the write gets NOAUTH.
+    // If AUTH fails, the write gets NOAUTH.
     connection.ask(['AUTH', PASSWORD], () => undefined);
     return connection;
   }

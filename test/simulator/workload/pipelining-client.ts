@@ -32,7 +32,7 @@ export class PipeliningClient extends ProxyUser {
   /** By connection and list: the length after the last write that has its reply. */
   private readonly lengths = new WeakMap<CommandLink, Map<string, number>>();
 
-  /** Also where writes may be lost, one connection never sees that. */
+  /** Even where writes may be lost, a single connection must never see its list shrink. */
   private checkGrowth(link: CommandLink, key: string, length: number): void {
     const lengths = this.lengths.get(link) ?? new Map<string, number>();
     const before = lengths.get(key) ?? 0;

@@ -12,7 +12,7 @@ import { PublishingClient, type Publication } from './publishing-client.js';
 import { SplittingClient } from './splitting-client.js';
 import { SubscribingClient } from './subscribing-client.js';
 
-/** The proxy has replaced a dead link by then. The checker judges the messages that are still missing. */
+/** The proxy has replaced a dead link after this time. The checker judges the messages that are still missing. */
 const LAST_MESSAGES_MS = 15_000;
 
 interface ProxyAccess {
@@ -28,7 +28,7 @@ export class ProxyClients {
   private readonly publications: Publication[] = [];
   private stoppedMs = Infinity;
 
-  /** @param tags before a cluster: the hash tags of the keys */
+  /** @param tags in front of a cluster: the hash tags of the keys */
   constructor(
     private readonly scene: Scene,
     access: ProxyAccess,

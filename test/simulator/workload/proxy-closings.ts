@@ -1,4 +1,4 @@
-/** Judges the proxy's disconnection of a client that has written. It is right only if the client may have lost a write. */
+/** Checks the proxy's disconnection of a client that has written. It is justified only if the client may have lost a write. */
 import { isMaster } from '../run/leadership.js';
 import type { Scene } from '../run/scene.js';
 

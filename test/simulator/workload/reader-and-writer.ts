@@ -44,7 +44,7 @@ export class ReaderAndWriter implements ClientLoop {
   private open = 0;
   /** The generation of the keys of the last operation. */
   private generation = 0;
-  /** A master that became a replica while durable mode was off has kept its clients, and reads there are not promised. */
+  /** A master that became a replica while durable mode was off has kept its clients, and reads there have no guarantees. */
   private mustReconnect = false;
 
   constructor(private readonly parts: WriterParts) {
@@ -82,7 +82,7 @@ export class ReaderAndWriter implements ClientLoop {
       return;
     }
     const count = random.fraction() < PIPELINE_SHARE ? 1 + random.integer(LONGEST_PIPELINE) : 1;
-    // Some calls end at once, because the connection is closed.
+    // Some calls complete immediately, because the connection is closed.
     this.open = count;
     for (let index = 0; index < count; index++) {
       if (!this.onlyReads && random.fraction() < NUMBERED_SHARE) this.writeNumbered(destination, tag);

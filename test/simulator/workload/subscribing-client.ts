@@ -23,12 +23,12 @@ export interface Series {
 /** One connection of a subscriber. */
 export interface Subscription {
   readonly series: readonly Series[];
-  /** When it had all confirmations. */
+  /** The time at which all subscriptions of the connection were confirmed. */
   readySinceMs: number;
   isClosed: boolean;
 }
 
-/** Both match the channel, so each message comes twice more. */
+/** Both patterns match the channel, so each message arrives two more times. */
 const PATTERNS = ['new?', 'n*ws'];
 const EVENTS = `__keyspace@0__:*${EVENT_KEY}*`;
 const RECONNECT_MS = 200;

@@ -32,7 +32,7 @@ export interface Ways {
   readonly leave?: () => void;
 }
 
-/** @param taker the server that gave the reply */
+/** @param receiver the server that gave the reply */
 export type TakenCallback = (error: Error | null, reply: Reply, taker: Destination) => void;
 
 export interface WriterParts extends Ways {

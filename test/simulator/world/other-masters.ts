@@ -59,7 +59,7 @@ export class OtherMasters {
     return () => masters.forEach((master) => master.start());
   }
 
-  /** The reason why a group is not in order for a sentinel that should know this many peers; null: all are. */
+  /** The reason why a group is not healthy for a sentinel that should know this many peers; null if all are healthy. */
   findProblem(sentinelName: string, peers: number): string | null {
     const sentinel = this.world.member(sentinelName).sentinelService?.sentinel;
     for (const [group, servers] of this.groups) {

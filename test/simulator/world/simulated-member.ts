@@ -24,7 +24,7 @@ export interface MemberDefinition {
   readonly port: number;
   /** The configuration file at the first start. Later starts read the file as the process left it. */
   readonly lines: readonly string[];
-  /** Only for a part of `vedette serve`, whose member writes the file and creates the process. */
+  /** Only for a component of `vedette serve`, whose member writes the file and creates the process. */
   readonly part?: { readonly processName: string; readonly configPath: string };
   /** The log level; `verbose` when absent. It does not influence a run. */
   readonly logLevel?: LogLevel;
@@ -52,7 +52,7 @@ export const UNOBSERVED: StartObserver = {
 };
 
 export class SimulatedMember {
-  /** Whether the latest process has completed an orderly shutdown. */
+  /** Whether the latest process has completed a graceful shutdown. */
   hasShutDown = false;
   private current: { readonly process: VirtualProcess; readonly service: MemberService } | null = null;
   private hasFile: boolean;
@@ -191,7 +191,7 @@ export class SimulatedMember {
     return this.host.disk.durableText(path);
   }
 
-  /** Ends the process at once, as SIGKILL does. Written data stay on the disk. */
+  /** Kills the process immediately, as SIGKILL does. Written data stay on the disk. */
   kill(): void {
     this.process.kill();
   }

@@ -11,7 +11,7 @@ const PORT = 6380;
 /** Longer than any outage of a run, so that no command fails because of its wait. */
 const MAX_WAIT_MS = 600_000;
 const USER = 'proxy';
-/** The rights that the manual names. */
+/** The ACL permissions that the manual lists for the proxy. */
 const RIGHTS = ['+role', '+info', '+script|load', '+client|unblock', '+client|list', '+cluster|nodes'];
 
 export class SimulatedProxy {
@@ -49,8 +49,8 @@ export class SimulatedProxy {
   }
 
   /**
-   * Gives the proxy a new password. The returned function takes the old one from the servers.
-   * @param isProxyFirst the servers learn the new password only then, and not before the proxy
+   * Gives the proxy a new password. The returned function removes the old one from the servers.
+   * @param isProxyFirst the servers learn the new password only when that function is called, not before the proxy
    */
   rotatePassword(isProxyFirst: boolean): (() => void) | null {
     if (this.isRotating) return null;

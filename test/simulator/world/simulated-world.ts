@@ -34,9 +34,9 @@ export class SimulatedWorld {
   readonly onComposed: ((member: SimulatedMember, service: MemberService) => void)[] = [];
   /** Called for every process that has loaded its data and serves clients. */
   readonly onStarted: ((member: SimulatedMember) => void)[] = [];
-  /** Called for every process that is about to end itself. */
+  /** Called for every process that is about to exit by itself. */
   readonly onExit: ((member: SimulatedMember) => void)[] = [];
-  /** Called for every part of `vedette serve` that is about to be ended from outside. */
+  /** Called for every component of `vedette serve` that is about to be killed from outside. */
   readonly onKill: ((member: SimulatedMember, how: 'kill' | 'power-loss' | 'replacement') => void)[] = [];
   /** Called when a member cannot start. */
   onStartFailure: (member: SimulatedMember, problem: string) => void = (member, problem) => {
@@ -86,7 +86,7 @@ export class SimulatedWorld {
     return member;
   }
 
-  /** Ends a member for ever. */
+  /** Removes a member permanently. */
   remove(name: string): void {
     const member = this.membersByName.get(name);
     if (member?.isRunning === true) member.kill();
@@ -119,12 +119,12 @@ export class SimulatedWorld {
   /** The member that has an address or a host name. */
   nameOf(host: string): string {
     const member = this.membersByName.get(host) ?? this.members.find(({ address }) => address === host);
-    // The parts of `vedette serve` share a machine.
+    // The components of `vedette serve` share a machine.
     if (member?.definition.part !== undefined) return member.host.name;
     return member?.name ?? `unknown (${host})`;
   }
 
-  /** Ends a process at once, as SIGKILL does. Written data stay on the disk. */
+  /** Kills a process immediately, as SIGKILL does. Written data stay on the disk. */
   kill(name: string): void {
     this.processOf(name).kill();
   }

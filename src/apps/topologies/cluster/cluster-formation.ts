@@ -79,7 +79,7 @@ export async function introduceAll(
     const nowMs = platform.clock.monotonicMs();
     const hasFailed = introduced.some(([a, b]) => strangers.some(([c, d]) => a === c && b === d));
     if (!hasFailed || nowMs - introducedAtMs >= INTRODUCE_AGAIN_MS) {
-      // An overloaded machine may complete some handshakes in time, but not all at once, above all with TLS.
+      // An overloaded machine may complete a few handshakes in time but not all concurrently, especially with TLS.
       if (hasFailed) mostAtOnce = Math.max(1, Math.floor(introduced.length / 2));
       introducedAtMs = nowMs;
       introduced = strangers.slice(0, mostAtOnce);
@@ -101,10 +101,7 @@ async function meet(node: Member, other: Member): Promise<void> {
   await node.call('CLUSTER', 'MEET', host, String(port));
 }
 
-/**
- * Makes the node a replica. Returns the error of a refusal, or null. A node refuses until it knows that its master
- * is one.
- */
+/** Makes the node a replica. Returns the error of a refusal, or null. A node refuses until it has learned that the target is a master. */
 async function replicationRefusal(replica: Member, masterId: string): Promise<string | null> {
   try {
     await replica.call('CLUSTER', 'REPLICATE', masterId);

@@ -64,7 +64,7 @@ function viewProblem(
   return masters === null || seen === masters ? null : `${node.name} sees ${seen} of ${masters} masters`;
 }
 
-/** Checks that every replica is in sync with its master, and in durable mode counts as a member of its group. */
+/** Checks that every replica is in sync with its master, and in durable mode is a member of its group. */
 async function shardsProblem(nodes: readonly Member[], view: readonly NodeView[]): Promise<string | null> {
   for (const master of view.filter(({ masterId }) => masterId === null)) {
     const followers = view.filter(({ masterId }) => masterId === master.id);

@@ -52,8 +52,8 @@ const FAST_SETTINGS = { 'cluster-down-when-refused': 'yes', 'cluster-election-de
 const BUS_PROTECTION = 'cluster-bus-port-protected-mode';
 const REDIS_NODE_TIMEOUT_MS = 15_000;
 /**
- * The timeout while a cluster with TLS comes up. All nodes then connect at once. If their handshakes took longer than the
- * timeout, the nodes would begin again and again.
+ * The node timeout while a cluster with TLS forms. All nodes then connect concurrently, and handshakes that exceed the timeout would be
+ * restarted endlessly.
  */
 const FORMING_TIMEOUT_MS = 15_000;
 
@@ -86,7 +86,7 @@ export class ClusterTopology extends Topology {
   readonly nodeTimeoutMs: number;
   /** The initial masters come first, unless the cluster continues an earlier run. */
   readonly nodes: readonly Member[];
-  /** Null without `proxyPort`. It goes on when the nodes start anew. */
+  /** Null without `proxyPort`. The proxy keeps running when the nodes are restarted. */
   proxy: TopologyProxy | null = null;
   private mastersAtStart: readonly Member[];
 
@@ -187,7 +187,7 @@ export class ClusterTopology extends Topology {
     if (this.options.kept !== undefined) this.mastersAtStart = await this.currentMasters();
   }
 
-  /** Gives each node its configured timeout, but at least this one. */
+  /** Sets each node's timeout to its configured value, or to `minMs` if that is greater. */
   private async setNodeTimeout(leastMs: number): Promise<void> {
     await Promise.all(
       this.nodes.map((node) => {

@@ -37,7 +37,7 @@ export class LinkFaults implements LinkRule {
     this.network.apply(this);
   }
 
-  /** Delays each piece of data on every link by a time of its own. */
+  /** Delays each chunk of data on every link by an individual time. */
   jitter(delayMs: () => number): void {
     this.randomDelayMs = delayMs;
     this.network.apply(this);

@@ -10,7 +10,7 @@ export interface Roles {
   /** All present masters. */
   masters(): Promise<readonly Member[]>;
   replicasOf(master: Member): Promise<readonly Member[]>;
-  /** Records the present masters, to recognise the next failover. */
+  /** Records the current masters, to recognise the next failover. */
   noteMasters(): Promise<void>;
   /** The working master that has replaced a recorded one, or the reason why there is none. */
   successor(): Promise<Member | string>;
@@ -19,7 +19,7 @@ export interface Roles {
   /** Checks that all members have their initial roles. */
   notAsAtFirst(): Promise<string | null>;
   /**
-   * Asks for a replica to replace the master of a key.
+   * Requests that a replica replace the master of a key.
    * @throws ReplyError if the request is refused
    */
   requestSwitchover(master: Member, key: string): Promise<void>;

@@ -148,7 +148,7 @@ function unseen(
   const known = instances.map((instance) => fieldsOf(instance));
   for (const { name, announced } of members) {
     const fields = known.find((candidate) => candidate?.get('port') === String(announced.port));
-    // Valkey keeps this flag of the other sentinels after a failover, although it was about the former master.
+    // Valkey keeps `master_down` on the other sentinels after a failover, although the flag was about the former master.
     const flags = fields?.get('flags')?.replace(',master_down', '');
     if (flags === undefined) return `${sentinel.name} does not know ${name}`;
     if (flags !== role) return `${sentinel.name} sees ${name} as ${flags}`;

@@ -9,7 +9,10 @@ import type { TopologyControl } from './topology-control.js';
 
 const ROLES = 'master, master:KEY, replica, replica:KEY, replicas, sentinel or sentinels';
 
-/** All roles are resolved before the caller applies a fault to the first member. @throws LabError UNKNOWN_MEMBER, NOT_READY */
+/**
+ * Resolves targets to members. All roles are resolved before the caller applies a fault to the first member.
+ * @throws LabError UNKNOWN_MEMBER, NOT_READY
+ */
 export async function membersOf(control: TopologyControl, targets: readonly string[]): Promise<Member[]> {
   const members: Member[] = [];
   for (const target of targets) pushAll(members, await membersNamed(control, target));
@@ -68,7 +71,7 @@ async function membersNamed(control: TopologyControl, target: string): Promise<r
   }
 }
 
-/** @param role in the singular it names the first running member */
+/** @param role a role in the singular names only the first running member */
 function runningOf(members: readonly Member[], role: string): readonly Member[] {
   const found = running(members);
   if (found.length === 0) throw new LabError('NOT_READY', `No ${role.replace(/s$/, '')} is running`);

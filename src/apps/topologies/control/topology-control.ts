@@ -1,8 +1,8 @@
 /**
- * The control of a running topology: faults, waits and the reset. The library, `vedette control` with its HTTP interface, the keys,
+ * Controls a running topology: faults, waits and the reset. The library, `vedette control` with its HTTP interface, the keyboard shortcuts,
  * the dashboard's buttons and `vedette compare` all use it.
  *
- * It reaches the members at addresses that no link fault affects, and asks only those that run.
+ * It reaches the members at addresses that no link fault affects, and queries only running members.
  */
 import { EventEmitter } from 'eventemitter3';
 import { ReplyError } from '../../../client/reply.js';
@@ -73,7 +73,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
     return member;
   }
 
-  /** The master of a key. The next failover counts from it. @throws LabError NOT_READY */
+  /** Returns the master of a key, and records it as the baseline for the next failover. @throws LabError NOT_READY */
   async master(key = ''): Promise<Member> {
     await this.roles.noteMasters();
     return this.roles.master(key);
@@ -198,14 +198,14 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
       await topology.startAnew();
     }
     const { catchUp } = this.parts;
-    // The observer's first query may still have met the members that were ending.
+    // The observer's first query may still have reached the members that were exiting.
     if (catchUp !== undefined) await this.wait(undefined, () => catchUp().then(() => null));
     await this.roles.noteMasters();
     this.timeline.clear();
     this.emit('reset');
   }
 
-  /** Deletes the data of a topology without faults and failovers. False if there was one. */
+  /** Deletes the data without restarting the members. Returns false if there has been a fault or a failover. */
   private async emptyInPlace(): Promise<boolean> {
     const isUp = this.topology.members.every(({ state }) => state === 'running');
     if (!isUp || this.timeline.isDisturbed) return false;
@@ -221,7 +221,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
     }
   }
 
-  /** A check begins again when a member is paused meanwhile, because it may wait for a reply of that member. */
+  /** Waits for a condition. The check is restarted when a member is paused meanwhile, because it may be waiting for that member's reply. */
   private wait(limitMs: number | undefined, condition: () => Promise<string | null>): Promise<void> {
     return waitUntil(this.platform, limitMs ?? defaultLimitMs(this.platform), async () => {
       let onFault = (_fault: Fault): void => undefined;

@@ -1,13 +1,13 @@
 /** The logins in a topology that has the passwords and users of the user's files. Pure. */
 import { textFromBytes } from '../../../base/resp/ascii.js';
 
-/** The words of a line, as bytes. */
+/** The arguments of a configuration line, as bytes. */
 export type Words = readonly string[];
 
-/** The files may switch the default user off, and have only the hashes of passwords. So each member gets one further user. */
+/** An extra ACL user that each member gets, because the user's files may disable the default user or contain only password hashes. */
 export const CONTROL_USER = 'vedette-control';
 
-/** As text. */
+/** The logins of a topology, as text. */
 export interface Access {
   /** The login with which the topology is started and controlled. */
   readonly control: { readonly username?: string; readonly password?: string };
@@ -19,7 +19,7 @@ export function controlUserLine(password: string): Words {
   return ['user', CONTROL_USER, 'on', `>${password}`, '~*', '&*', '+@all'];
 }
 
-/** The last word of the last line that begins with these words. */
+/** The last argument of the last line that begins with these arguments. */
 export function lastValue(lines: readonly Words[], ...first: Words): string | undefined {
   return lines.findLast((words) => first.every((word, index) => words[index] === word))?.at(-1);
 }

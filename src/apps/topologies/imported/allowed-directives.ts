@@ -6,7 +6,7 @@ import type { Directive } from '../../../base/config/directive.js';
 import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
 import { scopeOf } from '../../../base/config/scopes.js';
 
-/** Directives with a grammar of their own, or with free text that is only compared. */
+/** Directives that are allowed by name: they have a grammar of their own, or free text that is only compared. */
 const ALLOWED: readonly DirectiveName[] = [
   'client-output-buffer-limit',
   'latency-tracking-info-percentiles',
@@ -43,7 +43,7 @@ export function isAllowed(name: DirectiveName): boolean {
 /** The settings of a monitored master that only Vedette's sentinels have. */
 export const VEDETTE_MASTER_SETTINGS: readonly string[] = ['down-when-refused', 'forget-after-milliseconds'];
 
-/** The `sentinel` lines about one master that pass. */
+/** The allowed `sentinel` lines about one master. */
 export const ALLOWED_MASTER_SETTINGS: readonly string[] = [
   'auth-pass',
   'auth-user',
@@ -56,10 +56,10 @@ export const ALLOWED_MASTER_SETTINGS: readonly string[] = [
   ...VEDETTE_MASTER_SETTINGS,
 ];
 
-/** The other `sentinel` lines that pass. */
+/** The other allowed `sentinel` lines. */
 export const ALLOWED_SENTINEL_SETTINGS: readonly string[] = ['sentinel-user', 'sentinel-pass'];
 
-/** Whether a topology cannot be started and observed if `rename-command` takes this command away. */
+/** Whether a topology needs this command to start and be observed, so that `rename-command` must not remove it. */
 export function isNeededCommand(name: string): boolean {
   return /^(auth|client|cluster|command|hello|info|ping|psubscribe|psync|replconf|role|sentinel|subscribe)$/i.test(
     name,

@@ -30,7 +30,7 @@ export interface Signs {
   readonly sentinels: number | null;
 }
 
-/** The commands that sentinels send to the servers, beyond those whose renaming is left out. */
+/** The commands that sentinels send to the servers, except those for which `rename-command` is already dropped. */
 const SENTINEL_COMMANDS: Readonly<Record<Symptom, readonly string[]>> = {
   start: ['publish'],
   failover: ['slaveof', 'replicaof', 'config', 'multi', 'exec'],
@@ -38,7 +38,7 @@ const SENTINEL_COMMANDS: Readonly<Record<Symptom, readonly string[]>> = {
 };
 const LONG_SYNC_DELAY_S = 20;
 
-/** Asks the running members for their part of the signs. Each result is a sentence that begins with the place of a line. */
+/** Collects evidence from the running members, and returns a sentence for each blocking line, beginning with its file and line number. */
 export async function findBlockingLines(
   sources: Sources | undefined,
   members: readonly Member[],
@@ -46,7 +46,7 @@ export async function findBlockingLines(
   message = '',
 ): Promise<string[]> {
   if (sources === undefined) return [];
-  // A member that does not answer has no signs to give.
+  // A member that does not respond contributes no evidence.
   const logs = await Promise.allSettled(symptom === 'writes' ? [] : running(members).map(denialsOf));
   const sentinels = members.filter(({ role }) => role === 'sentinel');
   return blockingLines(sources, {
@@ -81,7 +81,7 @@ async function denialsOf(member: Member): Promise<Denial[]> {
   });
 }
 
-/** Pure. The sentences quote no values, which may be secret. */
+/** Describes the lines that the evidence points to. The sentences quote no values, which may be secret. Pure. */
 export function blockingLines(sources: Sources, signs: Signs): string[] {
   const { symptom, message, sentinels } = signs;
   const found = new Map<SourceLine, string>();
@@ -131,7 +131,7 @@ export function blockingLines(sources: Sources, signs: Signs): string[] {
   return [...found.values()];
 }
 
-/** Only the logins of replicas and sentinels count, because those of an application stop no topology. */
+/** Only denied logins of replicas and sentinels matter, because those of an application do not block a topology. */
 function deniedBy(
   { server, sentinel }: Sources,
   { role, username, reason }: Denial,
@@ -164,7 +164,7 @@ function deniedBy(
   return [wrong, `the ${role}s refuse this password for the user ${asWord(username)}`];
 }
 
-/** Servers quote the line of their own file at which they have stopped. */
+/** Finds the line at which a server refused to start, from the quotation in the server's error message. */
 function refusedLine({ server, sentinel }: Sources, message: string): SourceLine | undefined {
   const [, name, second] =
     />>> '([^\s']+) ?([^\s']*)/.exec(message) ?? /(user) (?:declaration|named) '([^']+)'/.exec(message) ?? [];

@@ -7,7 +7,7 @@ import type { Words } from './access.js';
 import { VEDETTE_MASTER_SETTINGS } from './allowed-directives.js';
 import type { ImportedConfiguration } from './imported-configuration.js';
 
-/** The configuration without the lines that the engine does not know. Its last note names them. */
+/** Returns the configuration without the lines that the engine does not know, and with a note that names them. */
 export async function fittedTo(
   platform: Platform,
   engine: Engine,
@@ -32,7 +32,7 @@ export async function fittedTo(
   };
 }
 
-/** Asks a server that has none of the user's lines. */
+/** Finds the directives that an engine does not know, by querying a server started without the user's lines. */
 async function unknownTo(platform: Platform, engine: Engine, names: readonly string[]): Promise<Set<string>> {
   const pool = new MemberPool(platform);
   try {

@@ -13,7 +13,7 @@ import {
 import { badLine, type SourceLine } from './source-lines.js';
 
 export interface FilteredFile {
-  /** Directives have their newer names. */
+  /** The lines that members get. Directives with an alias appear under their newer name. */
   readonly kept: readonly Words[];
   /** The names of the lines for which the topology has its own values. */
   readonly replaced: readonly string[];
@@ -42,7 +42,7 @@ export function filterLines(lines: readonly SourceLine[], masterName: string | n
     } else if (name === 'user' && values.length > 0) {
       // A server refuses a second line for a user.
       kept = kept.filter((words) => words[0] !== name || words[1] !== values[0]);
-      // Valkey writes this default into each user, and Redis refuses it.
+      // Valkey writes this default rule into each ACL user, and Redis refuses it.
       const words = line.words.filter(
         (word, index) => index < 2 || word !== 'alldbs' || line.words.some(limitsDatabases),
       );
@@ -56,7 +56,7 @@ export function filterLines(lines: readonly SourceLine[], masterName: string | n
       const setting = toLowerAscii(values[0]);
       if (isKeptSentinelLine(line, setting, masterName)) kept.push([name, setting, ...values.slice(1)]);
       else if (REPLACED_SENTINEL_LINES.test(setting)) replaced.add(`sentinel ${setting}`);
-      // Of another master only the name is reported.
+      // For the lines of another master, only the setting's name is reported.
       else if (!ALLOWED_MASTER_SETTINGS.includes(setting) || values[1] === masterName)
         leftOut.add(`sentinel ${asWord(setting)}`);
     } else {

@@ -1,6 +1,6 @@
 /**
- * Makes the settings of a topology from the user's `redis.conf` and `sentinel.conf`. Members never get these files, only new lines
- * that are built from the words that passed the allow-list.
+ * Builds the settings of a topology from the user's `redis.conf` and `sentinel.conf`. Members never get these files, only new lines built
+ * from the arguments that passed the allow-list.
  */
 import { DIRECTIVES } from '../../../base/config/directives/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
@@ -35,7 +35,7 @@ export interface MonitoredMaster {
 }
 
 export interface ImportedConfiguration {
-  /** Neither has the timeouts below, which a flag may override. */
+  /** The lines for servers and for sentinels omit the timeouts below, because a flag may override those. */
   readonly serverLines: readonly Words[];
   readonly sentinelLines: readonly Words[];
   /** Null without a sentinel's file. */
@@ -46,9 +46,9 @@ export interface ImportedConfiguration {
   readonly sources: Sources;
   /** All files that were read, also included ones. */
   readonly paths: readonly string[];
-  /** The same for files with the same settings. */
+  /** Equal for files that have the same settings. */
   readonly digest: string;
-  /** Sentences about all that differs from the files. They have no values, which may be secret. */
+  /** Sentences that describe every difference from the user's files. They quote no values, which may be secret. */
   readonly notes: readonly string[];
 }
 
@@ -130,7 +130,7 @@ export function importConfiguration(
   };
 }
 
-/** Lines for a member's configuration. Each word is quoted again, so that none can become a line of its own. */
+/** Formats lines for a member's configuration. Each argument is quoted again, so that none can inject a line. */
 export function textOfLines(lines: readonly Words[]): string[] {
   return lines.map((words) => words.map(asWord).join(' '));
 }
@@ -198,7 +198,7 @@ function loginOfSentinels(lines: readonly Words[]): Words[] {
   return [['user', user, 'on', `>${password}`, '~*', '&*', '+@all']];
 }
 
-/** Adds the user of the control. Members use it too where the files have no login for their links. */
+/** Adds the ACL user that controls the topology. Members also use it for their links if the files have no login for those. */
 function missingLogins(
   server: readonly Words[],
   sentinel: readonly Words[],

@@ -9,7 +9,7 @@ import { splitWords, textFromBytes, toLowerAscii } from '../../../base/resp/asci
 import { LabError } from '../errors.js';
 
 export interface SourceLine {
-  /** Bytes. The first word is in lower case. */
+  /** The arguments of the line, as bytes. The first one is in lower case. */
   readonly words: readonly string[];
   /** `redis.conf, line 12` */
   readonly place: string;
@@ -17,14 +17,14 @@ export interface SourceLine {
 
 export interface SourceFile {
   readonly lines: readonly SourceLine[];
-  /** Its own path, and those of the files that it has led to. */
+  /** The path of this file, and those of the files that it includes. */
   readonly paths: readonly string[];
-  /** The files that it names and that this machine lacks. */
+  /** The files that this file refers to and that do not exist on this machine. */
   readonly missing: readonly string[];
 }
 
 /**
- * The lines of a file. Those of included files stand in the place of `include`, and the users of an `aclfile` follow that line.
+ * Reads the lines of a file. Included files replace their `include` line, and the users of an `aclfile` follow that line.
  * @throws LabError BAD_CONFIGURATION
  */
 export function readSourceFile(disk: Disk, path: string): SourceFile {
@@ -56,8 +56,8 @@ export function badLine({ place }: SourceLine, reason: string): LabError {
 }
 
 /**
- * The paths are those of another machine. So a copy beside the main file comes before a file of this machine that happens to
- * have the path.
+ * Resolves a path from a configuration file. The path is from another machine, so a copy next to the main file takes precedence over a
+ * local file that happens to have that path.
  */
 function filesNamed(disk: Disk, named: string, directory: string, openFiles: readonly string[]): string[] {
   const path = resolve(directory, named);

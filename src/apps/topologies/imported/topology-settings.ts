@@ -5,7 +5,7 @@ import { textOfLines, type ImportedConfiguration } from './imported-configuratio
 
 const USUAL_SENTINELS = 3;
 
-/** @param ownDirectives lines for the servers, which override those of the file */
+/** @param extraDirectives lines for the servers, which override those of the file */
 export function importedServerSettings(
   imported: ImportedConfiguration | null,
   ownDirectives: readonly string[],
@@ -18,7 +18,7 @@ export function importedServerSettings(
   };
 }
 
-/** The timeout is not among them, because a flag may override it. */
+/** The imported Sentinel settings, except the timeout, which a flag may override. */
 export function importedSentinelSettings(
   imported: ImportedConfiguration | null,
 ): Pick<
@@ -32,7 +32,7 @@ export function importedSentinelSettings(
   return { sentinelDirectives, masterName, quorum, failoverTimeoutMs, parallelSyncs };
 }
 
-/** Three sentinels if they can reach the quorum, otherwise as many as have it as their majority. */
+/** The number of sentinels: three if that is enough for the quorum, otherwise the number whose majority is the quorum. */
 export function sentinelCountFor(imported: ImportedConfiguration | null): number {
   const quorum = imported?.master?.quorum ?? 1;
   return quorum <= USUAL_SENTINELS ? USUAL_SENTINELS : 2 * quorum - 1;

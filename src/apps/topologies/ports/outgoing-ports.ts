@@ -1,6 +1,6 @@
 /**
- * The range from which the system takes the ports of outgoing connections. Any program may get such a port at any moment, so a
- * server that is to listen there fails to start now and then.
+ * The range of ephemeral ports, which the system assigns to outgoing connections. Any process may get such a port at any time, so a server
+ * that must listen on one occasionally fails to start.
  */
 import type { Disk } from '../../../base/platform/platform.js';
 

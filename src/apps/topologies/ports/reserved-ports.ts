@@ -15,7 +15,7 @@ import { isPortFree, type PortPlatform } from './ports.js';
 const HOST = '127.0.0.1';
 const FIRST_PORT = 10_240;
 const END_PORT = 20_000;
-/** No companion is at or above this port, where Linux's default range for outgoing connections begins. */
+/** The upper bound for companion ports (cluster bus, sentinel): Linux's default ephemeral range begins here. */
 const END_COMPANION_PORT = 32_768;
 const BLOCK_SIZE = 20;
 const BLOCK_COUNT = Math.floor((END_PORT - FIRST_PORT) / BLOCK_SIZE);
@@ -44,8 +44,9 @@ export class ReservedPorts {
   }
 
   /**
-   * Like {@link take}, for `count` consecutive ports, at most 19. Returns the first one.
-   * @param nearDistances the rows at these distances are reserved too. They lie in other blocks, so each is a multiple of a block's size.
+   * Like {@link reserve}, for `count` consecutive ports, at most 19. Returns the first one.
+   * @param nearDistances the ranges at these distances are reserved too. They lie in other blocks, so each distance is a multiple of the
+   * block size.
    */
   async takeRow(
     count: number,

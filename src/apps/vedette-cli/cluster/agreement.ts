@@ -9,7 +9,7 @@ import type { ClusterSession } from './session.js';
 const POLL_INTERVAL_MS = 100;
 /** The interval between two dots is one second, as in redis-cli. */
 const POLLS_PER_DOT = 10;
-/** After this time plus a part for every node, the program prints which nodes may be unreachable. */
+/** After this time, plus an allowance for each node, the program prints which nodes may be unreachable. */
 const WARNING_AFTER_SECONDS = 20;
 const WARNING_PER_NODE_SECONDS = 0.15;
 /** After a change, the nodes agree within one or two rounds of gossip. */
@@ -102,7 +102,7 @@ async function waitFor(
   return true;
 }
 
-/** The usual cause is a firewall that allows the client ports but not the ports of the cluster bus. */
+/** Reports broken cluster bus links. The usual cause is a firewall that allows the client ports but not the bus ports. */
 async function reportBrokenLinks({ report }: ClusterSession, nodes: readonly ClusterNode[]): Promise<void> {
   const broken = new Map<string, { view: NodeView; from: string[] }>();
   for (const node of nodes) {

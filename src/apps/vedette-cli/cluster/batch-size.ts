@@ -28,8 +28,8 @@ export class BatchSize {
   }
 
   /**
-   * Adapts the number to a batch that was sent and answered at these times. The source may have processed earlier
-   * batches until the previous answer.
+   * Adapts the batch size to a batch that was sent and replied to at these times. The source may have been busy with earlier batches until
+   * the previous reply.
    */
   adapt(keys: number, sentMs: number, answeredMs: number): void {
     const tookMs = answeredMs - Math.max(sentMs, this.lastAnswerMs);

@@ -12,11 +12,11 @@ export class Cluster {
   private constructor(
     /** The node from the command line comes first. */
     readonly nodes: ClusterNode[],
-    /** The number of masters that did not answer and may have keys. Their slots appear to have no owner. */
+    /** The number of masters that did not respond and may have keys. Their slots appear to have no owner. */
     readonly unreachableMasters: number,
   ) {}
 
-  /** @throws ClusterManagerError when the given node cannot be used; other nodes without an answer are left out */
+  /** @throws ClusterManagerError when the given node cannot be used; other nodes that do not respond are left out */
   static async load(session: ClusterSession, address: NodeAddress): Promise<Cluster> {
     const first = await connectNode(session, address);
     await requireClusterMode(first);
@@ -96,7 +96,7 @@ async function connectListed(session: ClusterSession, view: NodeView): Promise<C
   let node: ClusterNode | null = null;
   try {
     node = await connectNode(session, { ...view.address, busPort: view.busPort });
-    // The cluster considers this node failed. It may not answer, or its state may be outdated.
+    // The cluster considers this node failed. It may not respond, or its state may be outdated.
     if (view.flags.has('fail')) return NO_MESSAGES;
     await node.load();
     return node;

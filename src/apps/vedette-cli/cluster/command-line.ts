@@ -1,4 +1,4 @@
-/** Parses `--cluster <subcommand> <words>` and the `--cluster-...` options. */
+/** Parses `--cluster <subcommand> <args>` and the `--cluster-...` options. */
 import { pushAll } from '../../../base/platform/arrays.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { durationMs } from '../durations.js';
@@ -7,7 +7,7 @@ import { leadingFraction, leadingInteger } from '../leading-number.js';
 import { isRedisUri, parseRedisUri } from '../uri.js';
 
 export interface ClusterOptions {
-  /** For each master. */
+  /** The number of replicas for each master. */
   replicas: number;
   masterId: string | null;
   addsReplica: boolean;
@@ -98,8 +98,8 @@ export class ClusterCommandLine {
   };
 
   /**
-   * Parses the cluster manager's words from position `index` on.
-   * @returns the number of words used; 0 when the first one is not for the cluster manager
+   * Parses the cluster manager's arguments from position `index` on.
+   * @returns the number of arguments consumed; 0 when the first one is not for the cluster manager
    * @throws CliError when an option has an invalid value
    */
   parseOption(args: readonly string[], index: number): number {
@@ -124,17 +124,17 @@ export class ClusterCommandLine {
     return 2 + words.length;
   }
 
-  /** Puts `host:port` in the place of each node's URI. @param use takes the rest of the URI */
+  /** Replaces each node's URI with `host:port`. @param use receives the URI, to apply its other parts */
   replaceUris(use: (uri: string) => void): void {
     this.words = this.words.map((word, index) => {
-      // The further words of `call` are a command.
+      // The remaining arguments of `call` are a command, not URIs.
       if (!isRedisUri(word) || (this.subcommand === 'call' && index > 0)) return word;
       use(word);
       return addressIn(word);
     });
   }
 
-  /** Does the same for the source of `import`, which has a login of its own. Returns whether its URI asks for TLS. */
+  /** Replaces the URI of the source of `import`, which has its own login. Returns whether that URI requests TLS. */
   replaceSourceUri(): boolean {
     const { options } = this;
     if (options.from === null || !isRedisUri(options.from)) return false;
@@ -145,7 +145,7 @@ export class ClusterCommandLine {
     return hasTls;
   }
 
-  /** The subcommand's words may follow its options. They must be in one place, because others would be ignored. */
+  /** The subcommand's arguments may follow its options. They must be contiguous, because a second run of arguments would be ignored. */
   private parseWords(args: readonly string[], index: number): number {
     if (this.words.length > 0) {
       throw new CliError(
@@ -170,7 +170,7 @@ function addressIn(uri: string): string {
   return `${host}:${port}`;
 }
 
-/** The words up to the next option. */
+/** The arguments up to the next option. */
 function wordsFrom(args: readonly string[], start: number): string[] {
   const end = args.findIndex((word, index) => index >= start && word.startsWith('-'));
   return args.slice(start, end < 0 ? args.length : end);

@@ -37,7 +37,7 @@ export class NodeUnreachableError extends ClusterManagerError {
   }
 }
 
-/** The standard input ended at a question. */
+/** The standard input ended at a prompt. */
 export class InputEnded extends ClusterManagerError {
   override readonly name = 'InputEnded';
 

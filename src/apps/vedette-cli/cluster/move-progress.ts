@@ -8,7 +8,7 @@ import type { Report } from './report.js';
 export interface MoveProgress {
   started(move: SlotMove): void;
   keysMoved(move: SlotMove, count: number): void;
-  /** So many slots and keys of a source have been sent, of slots that will all change their owner together. */
+  /** Reports how many slots and keys a source has sent in an atomic migration, whose slots all change their owner together. */
   sent(source: SlotMove['source'], slots: number, keys: number): void;
   /** The source, the target and all masters know the new owner. */
   finished(move: SlotMove): void;

@@ -32,7 +32,7 @@ export class ClusterNode {
   /** True if the node serves clients during a MIGRATE. See {@link migrateConnections}. */
   servesDuringMigrate = false;
   busPort: number;
-  /** Further connections to the same node. See {@link migrateConnections}. */
+  /** Additional connections to the same node. See {@link migrateConnections}. */
   private readonly furtherConnections: ClusterNode[] = [];
 
   private constructor(

@@ -1,6 +1,6 @@
 /**
- * Asks the user questions on the standard input, which may be a terminal or a pipe. Each line is one answer. At the
- * end of the input the subcommand stops, instead of asking again.
+ * Prompts the user on the standard input, which may be a terminal or a pipe. Each line is one answer. At the end of the input the
+ * subcommand stops, instead of prompting again.
  */
 import type { LineSource, Terminal } from '../../../base/platform/terminal.js';
 import { InputEnded } from './errors.js';

@@ -1,7 +1,7 @@
 /** Parses the reply of CLUSTER GETSLOTMIGRATIONS. Pure. */
 import type { Reply } from '../../../client/reply.js';
 
-/** A migration away from the node that replies. */
+/** An outgoing slot migration of the node that replies. */
 export interface SlotExportEntry {
   readonly name: string;
   readonly ranges: string;

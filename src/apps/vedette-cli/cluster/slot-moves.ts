@@ -1,4 +1,4 @@
-/** Moves slots in the way that suits their nodes: as a whole, or key by key. */
+/** Moves slots in the way that their nodes support: atomically, or key by key. */
 import type { Cluster } from './cluster.js';
 import type { MoveProgress } from './move-progress.js';
 import { refuseOtherDatabases } from './other-databases.js';

@@ -1,6 +1,6 @@
 /**
- * Moves slots as a whole with CLUSTER MIGRATESLOTS, between nodes that can do so. Other slots, and those that a node
- * refuses to move like that, are left to the caller, who moves them key by key.
+ * Moves slots atomically with CLUSTER MIGRATESLOTS, between nodes that support it. Other slots, and those that a node refuses to move that
+ * way, are left to the caller, which moves them key by key.
  */
 import { ReplyError } from '../../../client/reply.js';
 import { parseProgress } from '../../../cluster/slot-migration/progress-text.js';
@@ -16,9 +16,9 @@ import { lacksMemory, parseSlotExports, type SlotExportEntry } from './slot-expo
 import { countKeys } from './check.js';
 
 const POLL_INTERVAL_MS = 50;
-/** The clients of a node would wait behind thousands of questions. */
+/** Limits the pipelined key counts, because a node's clients would wait behind thousands of them. */
 const COUNTS_AT_ONCE = 32;
-/** The target has keys of a slot, for example. */
+/** Matches a refusal by the target, for example because it already has keys of a slot. */
 const REFUSED = /^the target refused: /;
 
 /** Slots of one source for one target. */
@@ -37,7 +37,7 @@ export async function moveWholeSlots(
   progress: MoveProgress,
 ): Promise<readonly NodeMove[]> {
   const { options } = session;
-  // These options are about MIGRATE.
+  // These options apply only to MIGRATE, so they select the key-by-key method.
   if (options.keysPerMigrate !== null || options.replaces) return moves;
   const parcels = new Map<string, NodeMove[]>();
   for (const move of moves) {
@@ -63,7 +63,7 @@ export async function moveWholeSlots(
   return left.flat();
 }
 
-/** How a node moves whole slots. Only nodes of the same kind can do so with each other. Null: it cannot. */
+/** Detects a node's protocol for atomic slot migration; null if it has none. Source and target must have the same protocol. */
 async function findAbility(node: ClusterNode): Promise<string | null> {
   const reply = await node.ask('CLUSTER', 'GETSLOTMIGRATIONS');
   if (reply instanceof ReplyError) return null;
@@ -92,7 +92,7 @@ async function moveParcel(
       throw new ClusterManagerError(`*** ${source.address} does not know the migration any more`);
     const { state, message } = found;
     if (state === 'success') break;
-    // Key by key, a full target would evict keys.
+    // A refusal for lack of memory does not fall back to the key-by-key method, because a full target would then evict keys.
     if (state === 'failed' && REFUSED.test(message) && !lacksMemory(found)) return false;
     if (state === 'failed' || state === 'cancelled')
       throw new ClusterManagerError(`*** ${source.address} did not move its slots: ${message}`);

@@ -42,7 +42,7 @@ export class CommandHelp {
   hint(line: string): string | null {
     const words = splitWords(line);
     if (words === null) return null;
-    // The last word is complete only when a blank follows it.
+    // The last word is complete only when a space follows it.
     const known = /[ \t\n\v\f\r]$/.test(line) ? words : words.slice(0, -1);
     const command = this.commands
       .filter((candidate) => beginsWith(known, candidate.words))

@@ -1,7 +1,4 @@
-/**
- * Loads the descriptions of commands once: from the server, or from Vedette's own table if the server does not
- * answer.
- */
+/** Loads the descriptions of commands once: from the server, or from Vedette's built-in table if the server does not respond. */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { readCommandDocs } from './command-docs.js';
 import { CommandHelp } from './command-help.js';
@@ -10,7 +7,7 @@ export class HelpLoader {
   /** Null until the descriptions are loaded. */
   help: CommandHelp | null = null;
 
-  /** @param ask resolves to the server's reply; null when there is no reply or an error */
+  /** @param query resolves to the server's reply; null when there is no reply or an error */
   constructor(private readonly ask: (...args: string[]) => Promise<WireReply | null>) {}
 
   async load(): Promise<CommandHelp> {

@@ -60,7 +60,7 @@ interface HotKey {
 
 /** The most used keys so far. Among equal keys the first one found ranks higher. */
 export class HotKeyRanking {
-  /** In ascending order. Among equal keys the last one found comes first. */
+  /** The hottest keys in ascending order of their counts. Among equal keys the last one found comes first. */
   private readonly kept: HotKey[] = [];
 
   get hottestFirst(): readonly HotKey[] {

@@ -55,7 +55,7 @@ export class ModeServer {
   }
 
   /**
-   * Like {@link ask}, but reconnects until there is a reply. The attempts are shown on the terminal.
+   * Like {@link request}, but reconnects until there is a reply. The attempts are shown on the terminal.
    * @throws CliError when the server is silent for longer than `-t` allows
    */
   async askWithRetry(...args: string[]): Promise<WireReply> {

@@ -68,7 +68,7 @@ class BulkTransfer {
   private endInput(): void {
     this.hasEnded = true;
     this.connection.silence.start();
-    // The line break ends a last command that has none.
+    // The line break terminates a last command that lacks one.
     this.connection.write(Buffer.from('\r\n', 'latin1'));
     this.connection.write(encodeCommand(['ECHO', this.mark]));
     this.context.terminal.write('All data transferred. Waiting for the last reply...\n');

@@ -43,7 +43,7 @@ export const saveSnapshot: Mode = async (context) => {
     });
     const size = snapshot?.frame.kind === 'mark' ? ` after ${snapshot.sizeBytes} bytes` : '.';
     terminal.writeError(`Transfer finished with success${size}\n`);
-    // Closed before the file is made durable, so that the master does not wait for this disk.
+    // The connection is closed before the file is synced, so that the master does not wait for the local disk.
     server.close();
     await file?.publish();
     return 0;

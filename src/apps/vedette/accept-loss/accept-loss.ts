@@ -19,7 +19,7 @@ const MAX_ATTEMPTS = 5;
 
 export interface LossOptions {
   readonly isDryRun?: boolean;
-  /** Asked before whole slots are given up. */
+  /** Prompts the operator before entire slots are abandoned. */
   readonly confirm?: () => Promise<boolean>;
 }
 
@@ -73,7 +73,7 @@ export async function acceptLoss(
 /** @throws ServeError */
 async function checkedPlan(access: MemberAccess, member: MemberName): Promise<LossPlan> {
   for (let former = new SlotSet(); ; await delay(access.machine.timers, ROUND_MS)) {
-    // This machine may reach members from which that one is cut off.
+    // This machine may reach members that the named member cannot reach.
     const reports = await access.askAll(member);
     const groupView = reports[0].group && GroupView.of(reports);
     if (groupView === null)
@@ -82,7 +82,7 @@ async function checkedPlan(access: MemberAccess, member: MemberName): Promise<Lo
         `${member} refuses: ${reports[0].trouble?.text ?? 'this member has no group yet'}`,
       );
     const plan = planLoss(groupView);
-    // The reports of the two ends of a slot move are from different moments, so its slots can seem lost once.
+    // The source and the target of a slot migration report at different times, so its slots can seem lost in a single check.
     if (plan.lostSlots.isSubsetOf(former)) {
       for (const local of plan.promotions) await expectNoMaster(access, local);
       return plan;
@@ -91,7 +91,7 @@ async function checkedPlan(access: MemberAccess, member: MemberName): Promise<Lo
   }
 }
 
-/** A server can be a working master while its member hangs. @throws ServeError */
+/** Checks that no master is running, because a server can be a working master while its member hangs. @throws ServeError */
 async function expectNoMaster(access: MemberAccess, local: LocalView): Promise<void> {
   const scope = { list: local.groupView.list, shard: local.own.shard };
   const silent = silentIn(local);
@@ -115,7 +115,7 @@ async function promote(
   const prefix = prefixOf(own.shard);
   const formerTerm = own.view?.term ?? 0;
   await sendWhenIdle(access, member, 'accept-loss', serverName(own.name, own.shard?.number), lostSlots);
-  // A member that has copied the data can take over before the next report.
+  // A member that has replicated the data can become the master before the next report.
   const hasMaster = (report: Report): boolean => {
     const view = serverIn(report, own.shard)?.view ?? null;
     return view !== null && (view.isLeading || (view.isInSync && view.term > formerTerm));
@@ -129,7 +129,7 @@ async function promote(
   );
 }
 
-/** A member refuses while it saves a layout, which the step before may have changed. @throws ServeError */
+/** Retries the request, because a member refuses it while saving a layout, which the previous step may have changed. @throws ServeError */
 async function sendWhenIdle(
   access: MemberAccess,
   ...request: Parameters<MemberAccess['request']>

@@ -25,7 +25,7 @@ export interface LossPlan {
   readonly abandoned: readonly MemberName[];
   /** The member's servers that become masters with their data. */
   readonly promotions: readonly LocalView[];
-  /** The shards without any data, which begin anew. */
+  /** The shards without any data, which restart empty. */
   readonly emptied: readonly ShardView[];
   /** The slots that lose all keys. */
   readonly lostSlots: SlotSet;

@@ -1,4 +1,4 @@
-/** Gives the slots that no shard has to the shards that have lost them, or else to the master with the fewest. */
+/** Assigns unowned slots to the shards that lost them, or else to the master with the fewest slots. */
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
 import { describeShard, dataStateOf, unclaimedSlots } from '../../../member/decisions/recovery.js';
@@ -41,7 +41,7 @@ export async function reopenLostSlots(
   });
 }
 
-/** @throws NotYet */
+/** @throws RetryableError */
 function recipientsIn(groupView: GroupView): ShardView[] {
   const { shards } = groupView;
   const starting = shards.find((shard) => dataStateOf(groupView, shard) === 'unknown');
@@ -56,7 +56,7 @@ function masterAmongEmpty(shard: ShardView): MemberName | undefined {
   return shard.members.find((name) => shard.viewOf(name)?.master === null);
 }
 
-/** The command has checked its request, so the cause is the state of the members. */
+/** The request has already been validated, so the error is caused by the current state of the members. */
 function postpone(error: unknown): never {
   throw error instanceof ServeError ? new NotYet(error.message) : error;
 }

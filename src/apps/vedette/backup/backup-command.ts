@@ -41,7 +41,7 @@ export function addBackupCommand(
         command.error('error: --snapshot-every needs --follow');
       if (flags.takeOver !== undefined && flags.follow !== undefined)
         command.error('error: --take-over needs a single backup, without --follow');
-      // A backup by hand beside a member that encrypts must not be plain.
+      // A manual backup next to a member that encrypts its backups must be encrypted too.
       const encryptTo =
         flags.encryptTo ?? (platform.processes.environment.VEDETTE_BACKUP_ENCRYPT_TO || undefined);
       const { backup } = await import('./backup.js');

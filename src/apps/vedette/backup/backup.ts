@@ -1,4 +1,4 @@
-/** Runs `vedette backup` and prints its course. */
+/** Runs `vedette backup` and prints its progress. */
 import type { Command } from 'commander';
 import { BackupError } from '../../../operations/backup/errors.js';
 import { openArchive } from '../../../operations/backup/format/catalog.js';
@@ -23,7 +23,7 @@ import { memberLogin } from './member-login.js';
 import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;
-/** A late reply costs a single backup all its work, and a server that forks for a snapshot is late. */
+/** A long timeout, because a timeout costs a one-shot backup all its work, and a server that forks for a snapshot replies late. */
 const PATIENT_TIMEOUT_MS = 10_000;
 
 interface Run {
@@ -48,7 +48,7 @@ export async function backup(
   let failure = 1;
   const stopListening = onAskedToEnd(platform, (signal) => {
     failure = statusOfSignal(signal);
-    // A second signal does not wait for a storage that hangs.
+    // A second signal exits immediately, without waiting for storage that hangs.
     if (ending.signal.aborted) platform.processes.exit(failure);
     ending.abort();
   });
@@ -145,7 +145,7 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
 async function follow({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {
   const { Follower, followerSettings, Notes } = await import('../../../operations/backup/following/index.js');
   const { clock, timers } = machine;
-  // A wrong address or login ends the command. Later faults are waited out.
+  // A wrong address or login fails the command at the start. Later errors are retried.
   await masters.readAnswering();
   const { archive } = await openArchive(machine, place, masters.description);
   const notes = new Notes((event) => {

@@ -1,4 +1,4 @@
-/** `vedette backups`: prints the moments that a place can restore, its gaps and its flushes. */
+/** `vedette backups`: lists the restore points in a backup location, its gaps and its flushes. */
 import { readRestorable, type Catalog } from '../../../operations/backup/format/catalog.js';
 import { deleteLost } from '../../../operations/backup/following/deletion.js';
 import type { Loss } from '../../../operations/backup/format/lineage.js';
@@ -37,7 +37,7 @@ const GAP_REASONS: Readonly<Record<Gap['kind'], string>> = {
   missing: 'its writes are not archived',
 };
 
-/** @returns the exit status: 1 if there is a problem, or no restorable moment @throws BackupError */
+/** @returns the exit status: 1 if there is a problem, or no restore point @throws BackupError */
 export async function backups(
   platform: Platform,
   screen: Screen,
@@ -136,7 +136,7 @@ function print(screen: Screen, name: string, { source }: Catalog, overview: Over
     ...windows
       .filter(({ fromMs, toMs }) => fromMs < toMs)
       .map(({ fromMs, toMs }) => ({ atMs: fromMs, text: `continuous until ${formatMoment(toMs)}` })),
-    // The time between two single backups is no gap of a stream.
+    // The time between two one-shot backups is not a gap in a stream.
     ...gaps
       .filter(
         ({ fromMs }, at) => windows[at].fromMs < fromMs || !manifests.some(({ atMs }) => atMs === fromMs),

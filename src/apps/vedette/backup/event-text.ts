@@ -1,4 +1,4 @@
-/** The events of a follower as sentences. Pure. */
+/** Formats the events of a continuous backup as sentences. Pure. */
 import { counted, formatBytes } from '../../../base/text/format.js';
 import type { FollowerEvent } from '../../../operations/backup/following/notes.js';
 

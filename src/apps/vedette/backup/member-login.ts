@@ -1,4 +1,4 @@
-/** A member gives the follower of its `--backup` a login of the group, so that the servers hide its traffic. */
+/** A member passes a group login to the process of its continuous `--backup`, so that the servers hide that process's traffic. */
 import type { Credentials } from '../../../client/credentials.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';

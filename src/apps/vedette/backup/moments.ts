@@ -24,7 +24,7 @@ const WEEKDAY = /^(mon|tue|wed|thu|fri|sat|sun)[a-z]* /;
 
 type LocalClock = Pick<Clock, 'nowMs' | 'utcOffsetMs'>;
 
-/** A time without a zone is local. */
+/** Parses a point in time. A time without a zone is local. */
 export function parseMoment(written: string, clock: LocalClock): number {
   const text = written.trim().toLowerCase().replace(/\s+/g, ' ');
   if (/^@?\d{10}(\.\d{1,9})?$/.test(text)) return Math.round(Number(text.replace('@', '')) * 1000);
@@ -78,7 +78,10 @@ export function parseMoment(written: string, clock: LocalClock): number {
   return zoneMs === null ? fromLocal(wallMs, clock) : wallMs - zoneMs;
 }
 
-/** Without a date, the last day that has had this time. @param nowMs the present time, counted as if its zone were UTC */
+/**
+ * The day of a point in time. Without a date, it is the most recent day on which this time of day has occurred.
+ * @param nowMs the current time, counted as if its zone were UTC
+ */
 function dayOf(date: string, nowMs: number, ofDayMs: number): number {
   const todayMs = nowMs - (nowMs % DAY_MS);
   if (date === 'today' || (date === '' && todayMs + ofDayMs <= nowMs)) return todayMs;
@@ -97,11 +100,11 @@ function dayOf(date: string, nowMs: number, ofDayMs: number): number {
     ? Number(month) - 1
     : MONTHS.findIndex((name) => name.startsWith(month));
   const dayMs = Date.UTC(Number(year), monthIndex, Number(day));
-  // 31 April would become 1 May.
+  // Refuses a day that the month lacks, because 31 April would become 1 May.
   return new Date(dayMs).getUTCMonth() === monthIndex ? dayMs : refuse();
 }
 
-/** When the clocks change, a local time occurs twice or never. */
+/** Converts a local time. At a daylight saving change, a local time occurs twice or never. */
 function fromLocal(wallMs: number, clock: LocalClock): number {
   const offsetsMs = [...new Set([wallMs - DAY_MS, wallMs + DAY_MS].map((atMs) => clock.utcOffsetMs(atMs)))];
   const valid = offsetsMs.filter((offsetMs) => clock.utcOffsetMs(wallMs - offsetMs) === offsetMs);

@@ -1,6 +1,6 @@
 /**
- * The time without writes that the configuration implies, step by step. The figures follow from the protocols and from
- * the programs' own intervals, not from measurements. Pure.
+ * The write outage that the configuration implies, step by step. The figures follow from the protocols and from the servers' built-in
+ * intervals, not from measurements. Pure.
  */
 import { DEFAULT_FAILOVER_TIMEOUT_MS } from '../../topologies/sentinel-topology.js';
 import { isAtLeast } from '../../topologies/stock-programs.js';
@@ -24,7 +24,7 @@ const EARLY_DETECTION: Span = [
 /** Empty if no failover is expected, and for `vedette serve`, which has failure detectors of its own. */
 export function budgetOf(column: Column, fault: Fault, downAfterMs: number): BudgetStep[] {
   const { mode, engine } = column;
-  // A durable master that has lost its data does not lead any more.
+  // A durable master that has lost its data in a restart is replaced.
   const isReplaced = fault === 'restart' && (column.durability === 'durable' || skipsTimeout(fault, column));
   if (column.variant === 'served' || !(needsFailover(fault) || isReplaced)) return [];
   const steps =
@@ -46,7 +46,7 @@ export function totalOf(budget: readonly BudgetStep[]): { readonly fromMs: numbe
   };
 }
 
-/** The time from an election without a winner to the next one, by the rules of stock. A random delay adds up to a second. */
+/** The time from an election without a winner to the next one, by the rules of Redis and Valkey. A random delay adds up to a second. */
 export function electionRetryMs(mode: Mode, downAfterMs: number): number {
   return mode === 'sentinel' ? 2 * DEFAULT_FAILOVER_TIMEOUT_MS : Math.max(4 * downAfterMs, 4000);
 }
@@ -101,7 +101,7 @@ function clusterSteps({ engine, electionDelay }: Column, nodeTimeoutMs: number):
       'node timeout, up to half of it since the last ping, a tick of 100 ms',
     ],
     [0, half, 'suspicions travel with the pings, one every half timeout'],
-    // Valkey has the election delay of Redis before 9.1.
+    // Before version 9.1, Valkey has the same election delay as Redis.
     isAtLeast(engine.product, 'Valkey', 9, 1)
       ? valkeyElection(nodeTimeoutMs)
       : [500, 1200, `${delay}; a tick before and after`],

@@ -1,6 +1,6 @@
-/** Writes commands into a report, which is handed on. Pure. */
+/** Formats command lines for a report, which may be shared with others. Pure. */
 
-/** The words as a shell takes them. */
+/** Joins arguments with shell quoting. */
 export function commandLineOf(words: readonly string[]): string {
   return words
     .map(withoutSecrets)

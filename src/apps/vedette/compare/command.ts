@@ -91,7 +91,7 @@ export async function completeSettings(platform: Platform, flags: CompareFlags):
   for (const engine of settings.engines)
     engines.push({ ...engine, imported: await fittedTo(platform, engine.engine, imported) });
   if (settings.overridesTimeouts) return { ...settings, engines };
-  // A timeout that only one of the files has applies to both kinds, so that they can be compared.
+  // A timeout that only one of the files sets applies to both Sentinel and Cluster, so that they can be compared.
   const downAfterMs = imported.master?.downAfterMs ?? imported.nodeTimeoutMs ?? settings.downAfterMs;
   const nodeTimeoutMs = imported.nodeTimeoutMs ?? downAfterMs;
   return { ...settings, engines, downAfterMs, ...(nodeTimeoutMs === downAfterMs ? {} : { nodeTimeoutMs }) };

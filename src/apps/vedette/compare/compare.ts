@@ -22,11 +22,11 @@ import { sum } from './statistics.js';
 import { Interrupted } from './trial/interruption.js';
 import { exitStatusOf } from './verdict/scorecard.js';
 
-/** What the command line says beyond the trials. */
+/** The command-line settings that do not concern the trials. */
 export interface Request {
   readonly outputs: Outputs;
   readonly limits: Limits;
-  /** Without passwords. */
+  /** The command line, with passwords removed. */
   readonly commandLine: string;
 }
 
@@ -68,7 +68,7 @@ export async function compare(
   const results = { ...run.results, settings: { ...run.results.settings, ...described, files, ...hidden } };
   const { endedBy } = run;
   const isEmpty = triedOf(results).length === 0;
-  // A CI expects its files also when no topology has worked.
+  // A CI job expects the output files even when no topology has worked.
   const hasProblem = results.columns.some(({ problem }) => problem !== undefined);
   const status =
     isEmpty && !hasProblem && endedBy !== null ? 1 : conclude(platform, screen, results, outputs);

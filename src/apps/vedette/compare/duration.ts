@@ -7,7 +7,10 @@ import { FULL_SPEED_MS } from './workload/full-speed.js';
 
 /** Time in which six processes and the client start and end. */
 const START_AND_END_MS = 5000;
-/** Sentinels without guards wait before they turn a returning master into a replica. Stock ones also wait for the next INFO. */
+/**
+ * The time until a former master rejoins. Sentinels without guards wait before they turn it into a replica, and those of Redis and Valkey
+ * also wait for the next INFO.
+ */
 const REJOIN_MS = { vedette: 12_000, stock: 20_000 };
 
 export function expectedTrialMs(fault: Fault, column: Column, settings: CompareSettings): number {

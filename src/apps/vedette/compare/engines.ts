@@ -1,4 +1,4 @@
-/** The engines of a comparison: finds the stock programs that the options name, and tells them apart. */
+/** The engines of a comparison: finds the Redis and Valkey executables that the options name, and labels them. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { programOf, type Engine } from '../../topologies/programs.js';
 import { findStockEngine, productOf, type Product } from '../../topologies/stock-programs.js';

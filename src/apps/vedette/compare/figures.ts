@@ -1,4 +1,4 @@
-/** The name of a column, and figures over all its trials. Pure. */
+/** The name of a column (one topology of one engine), and statistics over all its trials. Pure. */
 import { minOf } from '../../../base/platform/arrays.js';
 import type { ColumnResults, CompareResults, LatencyPoint, Phase, TrialResult } from './results.js';
 import type { NamedEngine } from './settings.js';
@@ -9,7 +9,7 @@ export interface Spread {
   readonly worst: number;
 }
 
-/** The fields of a column's results that tell its engine. */
+/** The fields of a column's results that identify its engine. */
 export function identityOf({
   name,
   product,

@@ -46,7 +46,7 @@ export function requireWritable({ disk }: Platform, outputs: Outputs, inputs: re
     const status = disk.statusSync(path);
     if (status?.isDirectory === true || /(^|[\\/])$/.test(path)) refuse('it is a directory. Name a file');
     if (!disk.isWritableSync(status === null ? directory : path)) refuse('permission denied');
-    // A device such as /dev/null may take several outputs.
+    // A device such as /dev/null may receive several outputs.
     if (status?.isFile === false) continue;
     const other = taken.get(identityOf(path));
     if (other !== undefined) refuse(`it is a file ${other}`);

@@ -11,16 +11,16 @@ const BAR_WIDTH = 24;
 const REDRAW_INTERVAL_MS = 1000;
 const CLEAR_LINE = '\r\x1b[K';
 
-/** The progress of parts that run one after the other. */
+/** The progress of steps that run one after the other. */
 export interface ProgressState {
-  /** The expected duration of each part, estimated before the first one. */
+  /** The expected duration of each step, estimated before the first one. */
   readonly expectedMs: readonly number[];
-  /** Number of finished parts, and their total duration. */
+  /** The number of finished steps, and their total duration. */
   readonly done: number;
   readonly doneMs: number;
-  /** Time since the current part began. */
+  /** The time since the current step began. */
   readonly currentMs: number;
-  /** Description of the current part. */
+  /** The description of the current step. */
   readonly doing: string;
 }
 
@@ -42,13 +42,13 @@ export class Progress {
       : null;
   }
 
-  /** A part begins. */
+  /** Begins a step. */
   begin(doing: string): void {
     this.current = { doing, startMs: this.platform.clock.monotonicMs() };
     this.draw();
   }
 
-  /** Ends the current part. One that was left out says nothing about the speed of the machine. */
+  /** Ends the current step. A skipped step says nothing about the speed of the machine. */
   finish(isMade = true): void {
     if (!isMade) this.expectedMs[this.done] = 0;
     this.doneMs += this.currentMs;
@@ -75,8 +75,8 @@ export class Progress {
 }
 
 /**
- * The finished parts show how much slower this machine is than expected. A part that takes longer than expected counts
- * as finished.
+ * Formats the progress line. The finished steps show how much slower this machine is than expected. A step that takes longer than expected
+ * counts as finished.
  */
 export function progressLine({ expectedMs, done, doneMs, currentMs, doing }: ProgressState): string {
   const expectedDoneMs = sum(expectedMs.slice(0, done));

@@ -3,7 +3,7 @@ import { LabError } from '../../topologies/errors.js';
 import { SCHEMA, type ColumnResults, type CompareResults } from './results.js';
 
 /**
- * Clusters with the fast election, and variants, are not among `columns`, because programs that read this schema find a column there by its
+ * The file keeps fast-election clusters and variants outside `columns`, because programs that read this schema find a column there by its
  * mode and engine, or by its position.
  */
 interface ResultsFile extends CompareResults {

@@ -24,7 +24,7 @@ export interface CompareResults {
     readonly tls: boolean;
     /** Present with `--guards`. */
     readonly guards?: boolean;
-    /** Only if it differs from `downAfterMs`. */
+    /** The cluster's node timeout, present only if it differs from `downAfterMs`. */
     readonly nodeTimeoutMs?: number;
     /** The command of `--exec`. With it `rate` and `clients` do not apply. */
     readonly command?: string;
@@ -36,7 +36,7 @@ export interface CompareResults {
     readonly commandLine?: string;
     /** The user's configuration files. */
     readonly files?: readonly string[];
-    /** Sentences about all that differs from these files. */
+    /** Sentences that describe every difference from the user's configuration files. */
     readonly changes?: readonly string[];
   };
   readonly environment: {
@@ -54,11 +54,11 @@ export interface ColumnResults {
   readonly fault: Fault;
   readonly mode: Mode;
   readonly engine: 'vedette' | 'stock';
-  /** Of a stock engine: `Redis` or `Valkey`. It is Redis when absent. */
+  /** The product of a stock engine: `Redis` or `Valkey`. Absent means Redis. */
   readonly product?: string;
   /** Stands for `engine` in the names of columns, for example `Valkey 9.1.0`. */
   readonly label?: string;
-  /** Null if the comparison is not about it; then it is plain. */
+  /** Null if the run does not compare durability modes. The column is then not durable. */
   readonly durability: Durability | null;
   /** Null with Sentinel. */
   readonly electionDelay: ElectionDelay | null;
@@ -87,7 +87,7 @@ export interface TrialResult {
    * when writes did not become possible again before the trial ended.
    */
   readonly windowMs: number | null;
-  /** The same for keys of other masters; null when there are none (sentinel). */
+  /** Like `windowMs`, for the keys of other masters; null when there are none (Sentinel). */
   readonly otherKeysWindowMs: number | null;
   readonly writes: {
     readonly acknowledged: number;
@@ -118,7 +118,7 @@ export interface TrialResult {
   /** The longest time for which the measuring process itself was blocked. The other figures cannot be more precise. */
   readonly stallMs: number;
   readonly throughput: Throughput;
-  /** The cost of the mode without a fault; null if the comparison is not about that. */
+  /** The throughput and latency without a fault; null if the run does not measure them. */
   readonly beforeFault: SteadyState | null;
   /** Only with `--exec`. Stale reads are then not measured, and are 0. */
   readonly program?: ProgramResult;
@@ -127,19 +127,19 @@ export interface TrialResult {
   readonly evidence: Evidence;
 }
 
-/** What the causes of a failure are derived from. It does not depend on the limits. */
+/** The observations from which the causes of a failure are derived. They do not depend on the limits. */
 export interface Evidence {
   /** The time from the fault until the servers accepted writes again; null if they did not, or never stopped. */
   readonly serversMs: number | null;
-  /** The time from then to the client's next acknowledged write; null without one. */
+  /** The time from the servers' recovery to the client's next acknowledged write; null without such a write. */
   readonly clientMs: number | null;
   /** The servers needed a new master, and got none while the fault lasted. */
   readonly hasNoMaster: boolean;
   /** Null if the client followed the failover while the fault lasted, or resumed all its writes without one. */
   readonly stuck: Stuck | null;
-  /** Only of a program: its usual time from one write to the next. */
+  /** Only with `--exec`: the program's usual time from one write to the next. */
   readonly intervalMs?: number;
-  /** Only of a program: the kinds of writes that it sent before the fault, and never after it. */
+  /** Only with `--exec`: the kinds of writes that the program sent before the fault, and never after it. */
   readonly notRepeated?: readonly string[];
   /** The lost writes by the way in which they were lost. */
   readonly lost: Readonly<Partial<Record<Loss, number>>>;
@@ -155,17 +155,17 @@ export interface Evidence {
 
 export interface Stuck {
   /**
-   * What the client did instead:
-   * - `waiting`: it waited for a reply of the former master;
+   * What the client did instead of following the failover:
+   * - `waiting`: it waited for a reply from the former master;
    * - `former-master`: it wrote to the former master;
-   * - `never-asked`: it did not ask for the new master;
+   * - `never-asked`: it did not look up the new master;
    * - `refused`: it reached the new master or the proxy, and got errors;
    * - `silent`: none of these.
    */
   readonly state: 'waiting' | 'former-master' | 'never-asked' | 'refused' | 'silent';
-  /** The command for which it waited or that it stopped sending, or the code of the error that it got. */
+  /** The command that the client waited for or stopped sending, or the code of the error that it got. */
   readonly detail?: string;
-  /** Its other commands did reach the new master. */
+  /** Set if the client's other commands did reach the new master. */
   readonly isPartial?: true;
 }
 
@@ -180,24 +180,24 @@ export type Loss = 'former-master' | 'unreplicated' | 'empty-restart' | 'power';
 export type Unchecked = 'unpaired' | 'refused' | 'evicted' | 'keyless' | 'unreadable';
 
 export interface CheckResult {
-  /** Null if it did not end in time. */
+  /** Null if the check did not exit in time. */
   readonly exitStatus: number | null;
-  /** The end of its output. */
+  /** The tail of the check's output. */
   readonly output: string;
 }
 
 export interface ProgramResult {
-  /** Null if it ran until the trial stopped it. */
+  /** Null if the program ran until the trial stopped it. */
   readonly exitStatus: number | null;
-  /** Whether it exited before the trial stopped it. */
+  /** Whether the program exited before the trial stopped it. */
   readonly hasExitedEarly?: boolean;
-  /** The names and versions that its connections gave in CLIENT SETINFO. */
+  /** The library names and versions that the program's connections sent with CLIENT SETINFO. */
   readonly libraries?: readonly Library[];
-  /** The number of error replies that it got from the servers, by their first word. Redirections are included. */
+  /** The number of error replies that the program got from the servers, by error code. Redirections are included. */
   readonly errorReplies: Readonly<Record<string, number>>;
   /** Writes of which it is not known whether they were lost. */
   readonly uncheckedWrites: number;
-  /** The end of its output, if it has failed or was stuck. */
+  /** The tail of the program's output, if it failed or was stuck. */
   readonly output?: string;
 }
 
@@ -242,7 +242,7 @@ export interface PhaseMark {
 
 export interface Throughput {
   readonly bucketMs: number;
-  /** The begin of the first bucket. */
+  /** The start of the first bucket. */
   readonly fromMs: number;
   /** Number of operations per bucket, by the time of their outcome. */
   readonly acknowledged: readonly number[];

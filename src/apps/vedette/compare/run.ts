@@ -1,4 +1,6 @@
-/** Runs all trials. The cells take turns, so that other load on the machine affects all of them alike. */
+/**
+ * Runs all trials. The combinations of fault and topology (cells) take turns, so that other load on the machine affects all of them alike.
+ */
 import { VEDETTE_VERSION } from '../../../base/config/version.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
@@ -26,7 +28,7 @@ import { BuiltInLoad } from './workload/built-in-load.js';
 export interface PlannedCell {
   readonly fault: Fault;
   readonly column: Column;
-  /** The reason why it gets no trials; null if it does. */
+  /** The reason why the cell gets no trials; null if it gets some. */
   readonly skipped: string | null;
 }
 

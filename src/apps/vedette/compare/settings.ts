@@ -55,7 +55,7 @@ export type ElectionDelay = (typeof ELECTION_DELAYS)[number];
 
 /**
  * - `early`: a dead master is suspected before its timeout, and a cluster has fast elections.
- * - `proxied`: the clients know only a proxy. Vedette's sentinels and clusters are early too.
+ * - `proxied`: the clients know only a proxy. Vedette's sentinels and clusters also have the settings of `early`.
  * - `guarded`: Vedette's members have their data-loss guards on.
  * - `served`: three members of `vedette serve`, and a sidecar proxy. Its mode is `sentinel`, because one master has all keys.
  */
@@ -103,7 +103,7 @@ export interface CompareSettings {
   readonly rate: number;
   readonly clients: number;
   readonly engines: readonly NamedEngine[];
-  /** Vedette's cluster gets a column for each. Stock servers have only their standard delay. */
+  /** Vedette's cluster gets a column for each election delay. Redis and Valkey have only their standard delay. */
   readonly electionDelays: readonly ElectionDelay[];
   /** Compare both modes of {@link Durability}, each with Sentinel and in a cluster. */
   readonly comparesDurability: boolean;
@@ -127,7 +127,7 @@ export interface NamedEngine {
   readonly engine: Engine;
   /** Only of a stock engine. */
   readonly product?: Product;
-  /** Stands for the name in reports where `stock` would not tell which program is meant. */
+  /** Replaces the name in reports where `stock` would be ambiguous. */
   readonly label?: string;
   /** The user's configuration, without the lines that this engine does not know. */
   readonly imported?: ImportedConfiguration;
@@ -137,7 +137,7 @@ export interface NamedEngine {
 export interface Column {
   readonly mode: Mode;
   readonly engine: NamedEngine;
-  /** Null if the comparison is not about it; then it is plain. */
+  /** Null if the run does not compare durability modes. The column is then not durable. */
   readonly durability: Durability | null;
   /** Null with Sentinel. */
   readonly electionDelay: ElectionDelay | null;

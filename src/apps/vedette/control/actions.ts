@@ -16,7 +16,7 @@ export interface Controlled {
 
 export interface ShownMember {
   readonly name: string;
-  /** For clients. */
+  /** The member's address for clients. */
   readonly address: string;
   readonly state: MemberState;
 }
@@ -27,7 +27,7 @@ export interface Action {
   run(controlled: Controlled, body: unknown): Promise<object>;
 }
 
-/** Node's timers do not wait longer. */
+/** The maximum delay of a Node timer. */
 const MAX_TIME_MS = 2 ** 31 - 1;
 
 const TARGETS = 'must be a name or a role, or a list of them';
@@ -74,7 +74,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
     toEach(control, await membersOf(control, target), ({ name }) => control.dropReplies(name)),
   ),
   heal: post({}, ({ control }) => {
-    // Without relays every link is whole, so a test may call this in any topology.
+    // Without relays no link can be cut, so healing succeeds in any topology.
     if (control.hasLinks) control.heal();
     return Promise.resolve({});
   }),

@@ -12,10 +12,10 @@ import { ACTIONS, type Controlled } from './actions.js';
 import { TOKEN_VARIABLE, URL_VARIABLE } from './variables.js';
 
 export interface ControlSite {
-  /** Without a slash at the end. */
+  /** The base URL, without a trailing slash. */
   readonly url: string;
   readonly token: string;
-  /** The two as environment variables. */
+  /** The URL and the token as environment variables. */
   readonly variables: Readonly<Record<string, string>>;
   close(): void;
 }
@@ -41,7 +41,7 @@ export async function openControlSite(
   const inUse = (reason: string): LabError =>
     new LabError('PORT_IN_USE', `--control-port ${port}: ${reason}`);
   if (await hasListener(platform, host, port)) throw inUse('Address already in use');
-  // A page that points its own name at this address does not have the token, so every name is accepted.
+  // Every Host header is accepted, because a web page that uses DNS rebinding still lacks the token.
   const options = { host, port, passwordHashes: () => hashes, hostNames: null, tls: null };
   const site = await openSite(platform.hash, options, ({ pathname }, _method, request) =>
     answer(controlled, pathname.slice(1), request),
@@ -59,7 +59,7 @@ export async function openControlSite(
 }
 
 async function answer(controlled: Controlled, name: string, request: HttpRequest): Promise<HttpResponse> {
-  // The site lets this path through without the token, for the health check of a container.
+  // This path needs no token, because it is the health check of a container.
   if (name === 'ready') return json(200, {});
   if (!Object.hasOwn(ACTIONS, name))
     return failure(
@@ -71,7 +71,7 @@ async function answer(controlled: Controlled, name: string, request: HttpRequest
   if (request.method !== action.method) return failure(405, 'BAD_REQUEST', `${name} needs ${action.method}`);
   try {
     const body = parseBody(await request.readBody(MAX_BODY_BYTES));
-    // The caller of a reset gets its failure.
+    // Waits for a running reset. Its failure is reported to the caller of the reset.
     await Promise.allSettled([controlled.control.runningReset]);
     return json(200, await action.run(controlled, body));
   } catch (error) {

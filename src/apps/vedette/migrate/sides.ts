@@ -61,7 +61,7 @@ export function openSource(
     variable: string,
   ): string | undefined => readSecrets(platform, changeLog(platform), file, inUrl, [variable]).at(0);
   const user = flags.sourceUser ?? login?.user;
-  // An empty password keeps the target's variables out.
+  // The empty default prevents a fallback to the environment variables with the target's password.
   const password = secretOf(flags.sourcePasswordFile, login?.password, 'VEDETTE_SOURCE_PASSWORD') ?? '';
   const sentinelPassword = secretOf(
     flags.sourceSentinelPasswordFile,
@@ -135,7 +135,7 @@ async function openSide(
   return await Side.open(platform, name, { ...login, ...topology, seeds }, hints);
 }
 
-/** Tries the next address if one is unavailable, or leads to sentinels that cannot be used. */
+/** Tries the next address if one is unavailable, or leads to unusable sentinels. */
 async function detectAtAny(
   detection: Detection,
   [first, ...others]: readonly HostAndPort[],

@@ -40,7 +40,7 @@ const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
   DIFFERENT: FINDINGS_STATUS,
   UNAVAILABLE: 3,
 };
-/** The copy itself examines every key. */
+/** A small sample is enough, because the data transfer itself examines every key. */
 const QUICK_SAMPLE_KEYS = 1000;
 const CUT_OVER = 'The cutover is complete.';
 const ROLLBACK_TEXTS: Readonly<Record<RollbackOutcome, string>> = {
@@ -175,7 +175,10 @@ async function run(
   }
 }
 
-/** A clone of the target may only leave its migration, or begin one of its own. Resolves to whether it is one. */
+/**
+ * Checks whether the target is a clone of another target, which may only leave its migration or begin a new one. Resolves to true for a
+ * clone.
+ */
 async function admitTarget(
   context: MigrationContext,
   state: TargetState,
@@ -225,7 +228,7 @@ async function follow(
   };
 }
 
-/** Null if the step may start. */
+/** The findings that block the step; null if it may start. */
 async function blockersOf(
   context: MigrationContext,
   step: 'follow' | 'copy',

@@ -5,21 +5,21 @@ import { counted, formatBytes } from '../../../base/text/format.js';
 import { bytesOf, type Move } from './slot-plan.js';
 import type { ReconcilerContext } from './slot-reconciler.js';
 
-/** Before or after the members get a new list. */
+/** Before or after the members get a new member list. */
 export type RolloutPhase = 'before' | 'after';
 
 export interface ReshardRequest {
   readonly shardCount?: number;
-  /** The list that the members are going to get. */
+  /** The member list that the members are going to get. */
   readonly members?: readonly MemberName[];
   readonly phase?: RolloutPhase;
   readonly isDryRun: boolean;
 }
 
 export interface ReshardContext extends ReconcilerContext {
-  /** At least one. @throws NotYet, ServeError */
+  /** Resolves to at least one report. @throws RetryableError, ServeError */
   readReports(): Promise<readonly Report[]>;
-  /** Resolves to the report of the member that has committed the change. @throws NotYet, ServeError */
+  /** Resolves to the report of the member that has committed the change. @throws RetryableError, ServeError */
   commit(command: 'change-layout' | 'finish-layout', subject?: string): Promise<Report>;
 }
 

@@ -17,10 +17,10 @@ import { NotYet } from './retry.js';
 import type { ShardGoal } from './shard-masters.js';
 
 /**
- * For `--shards`. A shard without a master is left out if it needs no slots and the others have all of them, so that a new shard
- * that has never started can be removed again.
+ * The goals for `--shards`. A shard without a master is left out if it needs no slots and the others own all slots, so that a new shard
+ * that never started can be removed again.
  * @param isPreview no shard needs slots yet
- * @throws NotYet
+ * @throws RetryableError
  */
 export function goalsOfShards(reports: readonly Report[], isPreview: boolean): ShardGoal[] {
   const shards = GroupView.of(reports)?.shards ?? [];
@@ -40,7 +40,7 @@ export function goalsOfShards(reports: readonly Report[], isPreview: boolean): S
   });
 }
 
-/** For `--cluster`, where the list decides which shards remain. @throws NotYet, ServeError */
+/** The goals for `--cluster`, where the member list decides which shards remain. @throws RetryableError, ServeError */
 export function goalsOfCluster(reports: readonly Report[], future?: readonly MemberName[]): ShardGoal[] {
   const [{ list, name }] = reports;
   const names = future ?? list.names;
@@ -75,7 +75,7 @@ export function removesShards(reports: readonly Report[], future: readonly Membe
   return reports.some(({ group }) => group?.layout && leavingShards(group.layout, future).length > 0);
 }
 
-/** @throws NotYet unless all these members are ready, and have this list */
+/** @throws RetryableError unless all these members are ready, and have this member list */
 export function expectRolledOut(reports: readonly Report[], names: readonly MemberName[]): void {
   for (const name of names) {
     const report = reports.find((each) => each.name === name);

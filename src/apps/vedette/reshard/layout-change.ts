@@ -70,7 +70,7 @@ export class LayoutChange {
       context.print(`Continuing the unfinished change to ${goal}.`);
     checkedList(machines, [], true, shardCount);
     const requested = requestedLayout(layout, { shardCount, machines }, zonesIn(reports));
-    // The zone of a silent machine is unknown, so the members keep their placement for a repeated request.
+    // The zone of an unreachable machine is unknown, so a repeated request keeps the existing placement.
     const isAnySilent = machines.some((name) => !reports.some((report) => report.name === name));
     const desired = isAnySilent && outlineOf(requested) === outlineOf(layout) ? layout : requested;
     const moves = await retry(context, () => this.checkedMoves(desired));
@@ -90,7 +90,7 @@ export class LayoutChange {
     await retry(context, () => this.expectPlaced(roomDueMs), COPY_LIMIT_MS);
     await retry(context, () => this.expectAll(({ isDraining }) => isDraining !== true, 'being removed'));
     await retry(context, async () => {
-      // This lowers the memory limits, and clients have written since the first check.
+      // Checks the memory again, because the next step lowers the limits and clients have written since the first check.
       await this.checkedMoves((await this.observe()).layout);
       await context.commit('finish-layout');
     });
@@ -103,7 +103,7 @@ export class LayoutChange {
     // A machine that was drained stays empty when only the number of shards changes, and when a change continues.
     if (members === undefined && (shardCount !== undefined || layout.isChanging)) return layout.machines;
     if (members === undefined) {
-      // The list of one member may be outdated or wrong, so it drains no machine that runs.
+      // One member's list may be outdated or wrong, so it alone never drains a running machine.
       const isAgreed = groupView.agreementOn(list) !== null;
       const running = layout.machines.filter((name) => !isAgreed && groupView.reportOf(name) !== undefined);
       return [...new Set([...list.names, ...running])];
@@ -114,7 +114,7 @@ export class LayoutChange {
     throw new ServeError('REFUSED', `${unknown} is not a member. Add it to the list of each member first.`);
   }
 
-  /** @throws NotYet, ServeError */
+  /** @throws RetryableError, ServeError */
   private async observe(): Promise<Observation> {
     const reports = await this.context.readReports();
     const layout = layoutIn(reports);
@@ -132,7 +132,7 @@ export class LayoutChange {
     return goalsOfShards((await this.observe()).reports, this.committed === null);
   }
 
-  /** @throws NotYet, ServeError if the data would not fit in that layout */
+  /** @throws RetryableError; ServeError if the data would not fit in the desired layout */
   private async checkedMoves(desired: ShardedLayout): Promise<Move[]> {
     const { groupView, layout } = await this.observe();
     const limits = futureLimits(groupView, finishedLayout(desired));
@@ -152,8 +152,8 @@ export class LayoutChange {
   }
 
   /**
-   * @param roomDueMs from then on a shard that waits for memory is an error. Without it such a shard is not awaited.
-   * @throws NotYet, ServeError
+   * @param memoryDeadlineMs after this time, a shard that waits for memory is an error. Without a deadline such a shard is not awaited.
+   * @throws RetryableError, ServeError
    */
   private async expectPlaced(roomDueMs?: number): Promise<void> {
     const { groupView } = await this.observe();

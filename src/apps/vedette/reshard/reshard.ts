@@ -84,7 +84,7 @@ export async function reshard(
   }
 }
 
-/** Talks to whichever member answers, because any of them may fail or restart meanwhile. */
+/** Talks to whichever member responds, because any member may fail or restart during a resharding. */
 class Session implements ReshardContext {
   readonly platform: MemberAccess['machine'];
   readonly masters: ShardMasters;
@@ -93,7 +93,7 @@ class Session implements ReshardContext {
   constructor(
     private readonly access: MemberAccess,
     private readonly terminal: Terminal,
-    /** Those that have answered last come first. */
+    /** The members, with those that responded most recently first. */
     private names: readonly MemberName[],
   ) {
     this.platform = access.machine;
@@ -110,7 +110,7 @@ class Session implements ReshardContext {
         const reports = await this.access.askAll(name, this.silent);
         const known = namesKnownTo(reports[0]);
         const missing = known.filter((other) => !reports.some((report) => report.name === other));
-        // A member in a minority may be the one that is cut off.
+        // If most members are missing from the report, the reporting member may be the one that is cut off.
         this.silent = 2 * missing.length < known.length ? missing : [];
         this.names = [...new Set([...reports.map((report) => report.name), ...this.names])];
         return reports;
@@ -127,7 +127,7 @@ class Session implements ReshardContext {
     try {
       return (await this.access.request(name, command, subject)).report;
     } catch (error) {
-      // The request and the password have been checked, so the cause is the state of the members.
+      // The request and the password have been checked, so the error is caused by the current state of the members.
       throw error instanceof ServeError ? new NotYet(error.message) : error;
     }
   }

@@ -1,15 +1,15 @@
-/** Repeats the steps of a resharding through failovers and restarts. */
+/** Retries the steps of a resharding across failovers and restarts. */
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { ServeError } from '../../../member/model/errors.js';
 
 const RETRY_MS = 500;
-/** Enough for a failover, and for new servers to become a shard. */
+/** The default timeout of a step: enough for a failover, and for new servers to form a shard. */
 export const STEP_LIMIT_MS = 120_000;
-/** For steps in which servers load or copy all their data. */
+/** The timeout of steps in which servers load or resynchronize all their data. */
 export const COPY_LIMIT_MS = 3_600_000;
 
-/** A step cannot succeed now. The message continues "because". */
+/** A step cannot succeed yet, and is retried. The message is a clause that can follow the word "because". */
 export class NotYet extends Error {
   override readonly name = 'NotYet';
 }

@@ -1,4 +1,4 @@
-/** Reads the slots and the memory of each shard from its present master. */
+/** Reads the slots and the memory of each shard from its current master. */
 import { isError } from '../../../base/platform/is-error.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
@@ -24,7 +24,7 @@ export interface ShardGoal extends Pick<ShardLoad, 'name' | 'isDraining'> {
 
 export interface ShardState extends ShardGoal, ShardLoad {
   readonly masterId: string;
-  /** A slot is moving key by key. */
+  /** Whether a slot is being migrated key by key. */
   readonly hasOpenSlots: boolean;
 }
 
@@ -36,7 +36,7 @@ export class ShardMasters {
     private readonly credentials: Credentials,
   ) {}
 
-  /** @throws NotYet, ServeError */
+  /** @throws RetryableError, ServeError */
   async call({ name, master }: ShardGoal, words: readonly string[]): Promise<Reply> {
     const reply = await new Promise<Reply | Error>((resolve) =>
       this.connectionTo(master).ask(words, (error, answer) => resolve(error ?? answer)),
@@ -48,12 +48,12 @@ export class ShardMasters {
     throw isRefusal && DENIALS.has(reply.code) ? new ServeError('REFUSED', text) : new NotYet(text);
   }
 
-  /** The latest one comes first. @throws NotYet, ServeError */
+  /** The shard's outgoing slot migrations, the latest first. @throws RetryableError, ServeError */
   async exportsOf(shard: ShardGoal): Promise<SlotExportEntry[]> {
     return parseSlotExports(await this.call(shard, ['CLUSTER', 'GETSLOTMIGRATIONS']));
   }
 
-  /** @throws NotYet unless each slot has exactly one owner, ServeError */
+  /** @throws RetryableError unless each slot has exactly one owner; ServeError */
   async read(goals: readonly ShardGoal[]): Promise<ShardState[]> {
     const shards = await Promise.all(goals.map((goal) => this.readShard(goal)));
     const claims = shards.flatMap(({ slotBytes }) => [...slotBytes.keys()]);

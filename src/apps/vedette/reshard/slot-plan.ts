@@ -3,7 +3,7 @@ import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { EQUAL_LIMIT_SHARE } from '../../../member/decisions/capacity.js';
 import { derivedBacklogBytes } from '../../../replication/backlog-size.js';
 
-/** A failover repeats the batch in transit, and both shards hold its keys meanwhile. */
+/** The maximum number of slots per batch. A failover repeats the batch in transit, and both shards hold its keys meanwhile. */
 const BATCH_SLOTS = 1024;
 const BATCH_BYTES = 128 * 1024 * 1024;
 /** The default threshold of `--cluster rebalance`. */
@@ -12,9 +12,9 @@ const TOLERATED_SHARE = 0.02;
 export interface ShardLoad {
   readonly name: string;
   readonly isDraining: boolean;
-  /** The estimated memory of each slot that it owns, in ascending order of the slots. */
+  /** The estimated memory of each slot that the shard owns, in ascending order of the slots. */
   readonly slotBytes: ReadonlyMap<number, number>;
-  /** The memory that its master needs without keys and backlog. */
+  /** The memory that the shard's master needs without keys and backlog. */
   readonly baseBytes: number;
   /** `repl-backlog-size`. A move fills the backlog. */
   readonly backlogBytes: number;
@@ -30,7 +30,7 @@ export interface Move<Shard extends ShardLoad = ShardLoad> {
 
 export interface FutureLimit {
   readonly limitBytes: number;
-  /** The machine that has it. */
+  /** The machine that imposes this limit. */
   readonly machine?: string;
 }
 
@@ -39,7 +39,7 @@ export interface Shortage extends FutureLimit {
   readonly neededBytes: number;
 }
 
-/** Moves as few slots as possible. No shard both gives and takes. @param shards own each slot once */
+/** Plans as few slot moves as possible. No shard is both a source and a target. @param shards together they own each slot exactly once */
 export function planMoves<Shard extends ShardLoad>(shards: readonly Shard[]): Move<Shard>[] {
   const remaining = shards.filter(({ isDraining }) => !isDraining);
   const bySize = remaining.toSorted((a, b) => b.slotBytes.size - a.slotBytes.size);
@@ -47,7 +47,7 @@ export function planMoves<Shard extends ShardLoad>(shards: readonly Shard[]): Mo
     shard.isDraining ? 0 : Math.ceil((SLOT_COUNT - bySize.indexOf(shard)) / remaining.length);
   const gaps = remaining.map((target) => ({ target, count: shareOf(target) - target.slotBytes.size }));
   return shards.flatMap((source) => {
-    // Giving from the top keeps the ranges of both shards contiguous over several batches.
+    // Moving the highest slots first keeps the ranges of both shards contiguous over several batches.
     const surplus = [...source.slotBytes.keys()].slice(shareOf(source)).reverse();
     return gaps.flatMap((gap) => {
       const slots = surplus.splice(0, Math.max(0, gap.count));
@@ -64,7 +64,7 @@ export function isNearlyEven(shards: readonly ShardLoad[]): boolean {
   );
 }
 
-/** The beginnings of the moves that can run side by side. Each shard takes part in one at most. */
+/** The first batches of the moves that can run concurrently. Each shard takes part in at most one. */
 export function nextBatches<Shard extends ShardLoad>(moves: readonly Move<Shard>[]): Move<Shard>[] {
   const busy = new Set<Shard>();
   return moves.flatMap(({ source, target, slots }) => {

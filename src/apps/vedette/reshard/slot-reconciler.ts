@@ -1,6 +1,6 @@
 /**
- * Moves slots until each shard has its share. Each round reads the present masters and their slots, and keeps nothing for the next one.
- * Slots move as a whole, so a failover or an interruption leaves each of them with one owner.
+ * Moves slots until each shard has its share. Each round reads the current masters and their slots, and keeps no state for the next round.
+ * Slots migrate atomically, so a failover or an interruption leaves each slot with one owner.
  */
 import { delay } from '../../../base/platform/delay.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
@@ -36,18 +36,21 @@ export class SlotReconciler {
 
   constructor(
     private readonly context: ReconcilerContext,
-    /** @throws NotYet while a shard has no master */
+    /** @throws RetryableError while a shard has no master */
     private readonly readGoals: () => Promise<readonly ShardGoal[]>,
   ) {}
 
-  /** The shards once no slot is in transit. A move of an interrupted run may still be running. @throws NotYet, ServeError */
+  /**
+   * Reads the shards once no slot is in transit, because a migration from an interrupted run may still be running.
+   * @throws RetryableError, ServeError
+   */
   async read(): Promise<ShardState[]> {
     const goals = await this.readGoals();
     await settleAll(goals.map((goal) => this.finishedExports(goal)));
     return this.context.masters.read(goals);
   }
 
-  /** The shards, if `shortagesIn` finds that their data fit. @throws NotYet, ServeError with the figures */
+  /** Reads the shards, and checks with `shortagesIn` that their data fit. @throws RetryableError; ServeError with the figures */
   async readFitting(shortagesIn: (shards: readonly ShardState[]) => Shortage[]): Promise<ShardState[]> {
     for (let formerBytes = Infinity; ; await delay(this.context.platform.timers, DELETION_CHECK_MS)) {
       const shards = await this.read();
@@ -128,13 +131,13 @@ export class SlotReconciler {
     this.movedSlots += slots.length;
   }
 
-  /** The server ends a move that makes no progress. */
+  /** Waits for the shard's outgoing migrations. The server itself aborts one that makes no progress. */
   private async finishedExports(shard: ShardGoal): Promise<SlotExportEntry[]> {
     const { masters, platform } = this.context;
     for (let grantedPolls = 0; ; await delay(platform.timers, POLL_MS)) {
       const entries = await masters.exportsOf(shard);
       if (!entries.some(isRunning)) return entries;
-      // Only this state can last for good: the source waits for a target shard that is down.
+      // Only this state can last indefinitely: the source waits for a target shard that is down.
       if (
         entries.some(({ state }) => state === 'failover-granted') &&
         ++grantedPolls * POLL_MS > GRANT_WAIT_MS
@@ -144,7 +147,7 @@ export class SlotReconciler {
   }
 }
 
-/** Waits for all steps, so that none runs beside the next attempt. A final error takes precedence. */
+/** Waits for all steps, so that none overlaps the next attempt. A non-retryable error takes precedence. */
 async function settleAll(steps: readonly Promise<unknown>[]): Promise<void> {
   for (const outcome of await Promise.allSettled(steps))
     if (outcome.status === 'rejected' && !(outcome.reason instanceof NotYet)) throw outcome.reason;

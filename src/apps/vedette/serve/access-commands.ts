@@ -1,4 +1,7 @@
-/** `vedette group changes` and `vedette group rotate-secret`. They ask the member, so they work while its server lets nobody in. */
+/**
+ * `vedette group changes` and `vedette group rotate-secret`. They talk to the member process, so they work even while its server refuses
+ * every login.
+ */
 import { subjectOf } from '../../../instance/administration/changes.js';
 import { directiveNameOf } from '../../../base/config/server-config.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';

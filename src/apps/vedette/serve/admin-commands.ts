@@ -8,7 +8,7 @@ import type { Screen } from '../screen.js';
 import type { MemberAccess } from './member-access.js';
 
 const CHECK_MS = 200;
-/** The other members have to copy the data first. */
+/** A long timeout, because the other members have to resynchronize first. */
 const LIMIT_MS = 600_000;
 
 /** @throws ServeError */

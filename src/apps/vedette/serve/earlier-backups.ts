@@ -1,4 +1,4 @@
-/** Tells a member without data whether its backup location has some (member/decisions/empty-start.ts). */
+/** Notifies a member without data whether its backup location already holds backups (member/decisions/empty-start.ts). */
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { Member } from '../../../member/member.js';
 import { isWithheld, type Sign } from '../../../member/model/dataset.js';
@@ -10,7 +10,7 @@ import type { Place } from '../../../operations/backup/place.js';
 import { counted } from '../../../base/text/format.js';
 import { originOf, shortId } from '../../../replication/dataset/identity.js';
 
-/** The group forms after this time without an answer, so that an operator can decide. */
+/** If the backup location does not respond within this time, the group forms anyway, so that an operator can decide. */
 const FIRST_ANSWER_MS = 15_000;
 const RETRY_MS = 3000;
 
@@ -40,7 +40,7 @@ export class EarlierBackups {
     this.timer?.cancel();
   }
 
-  /** A listing takes time and memory, which a member that only joins a group is spared. */
+  /** Listing the backups takes time and memory, so a member that only joins a group skips it. */
   private get isNeeded(): boolean {
     if (!this.member.isUndecided) return false;
     const { report, otherReports } = this.member;

@@ -8,7 +8,10 @@ import type { Report } from '../../../member/model/report.js';
 import type { MemberAccess } from './member-access.js';
 import { targetOfMembers } from '../../../operations/monitoring/reading/member-target.js';
 
-/** The report of the first member that answers, and those of its fellows. @throws ServeError, which names all that were tried */
+/**
+ * Returns the report of the first member that responds, and those of its peers.
+ * @throws ServeError, which names all members that were tried
+ */
 export async function firstReports(
   access: MemberAccess,
   names: readonly MemberName[],
@@ -41,7 +44,7 @@ async function fromAny(access: MemberAccess, names: readonly MemberName[]): Prom
   }
 }
 
-/** The members that the other ports of these members name. A server answers also while its member hangs. */
+/** The members that these members' servers and Sentinel ports know. A server responds even while its member process hangs. */
 async function knownToParts(
   { machine, credentials }: MemberAccess,
   names: readonly MemberName[],

@@ -46,7 +46,7 @@ import { proxySettings } from '../proxy-flags.js';
 import type { ServeFlags } from './serve-flags.js';
 
 const MIB = 1024 * 1024;
-/** The memory of the follower of `--backup`, which any member may have to run. */
+/** The memory reserved for the continuous backup process of `--backup`, which any member may have to run. */
 const BACKUP_BYTES = 160 * MIB;
 
 function refuse(problem: string): never {
@@ -124,7 +124,7 @@ export function accessSettings(
   return {
     list,
     proxy: {
-      // A slow write runs twice: on the master, and then on its replicas.
+      // Twice the busy timeout, because a slow write runs twice: on the master, and then on its replicas.
       maxWaitMs: busyTimeout && Math.max(DEFAULTS.maxWaitMs, 2 * busyTimeout),
       usesHostNames: usesTls,
       ...proxySettings(flags),
@@ -142,7 +142,7 @@ export function accessSettings(
   };
 }
 
-/** The present tokens for `/metrics`. @throws PasswordFileError */
+/** The current tokens for `/metrics`. @throws PasswordFileError */
 export function metricsTokens(
   platform: Platform,
   { metricsTokenFile: file }: ServeFlags,

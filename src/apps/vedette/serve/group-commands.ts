@@ -156,7 +156,7 @@ export function addGroupCommands(
   const runReshard = async (connect: () => Promise<Recipient>, flags: GroupFlags): Promise<void> => {
     const { reshard, removesMembers } = await import('../reshard/reshard.js');
     const { only, members, formerMembersFile: file } = flags;
-    // Before the first installation not even the password exists.
+    // Checked before connecting, because before the first installation not even the password exists.
     if (
       only === 'before' &&
       members !== undefined &&
@@ -210,7 +210,9 @@ function memberList(text: string): string {
     .join(',');
 }
 
-/** The first member that answers. If none does, the order goes to the first name, and fails or waits with its own reason. */
+/**
+ * Chooses the first member that responds. If none does, the admin command goes to the first name, and fails or waits with its own error.
+ */
 async function recipientAmong(access: MemberAccess, names: readonly MemberName[]): Promise<Recipient> {
   if (names.length === 1) return { access, member: names[0] };
   const answers = names.map((name) => access.ask(name).then(() => name));

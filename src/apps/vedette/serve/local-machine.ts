@@ -1,4 +1,4 @@
-/** The real surroundings of a member: child processes that end with it, and one log with the part in each line. */
+/** The real environment of a member: child processes that exit with it, and one log in which each line names its component. */
 import { createLogger, type Logger } from '../../../base/log/logger.js';
 import type { Network, Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
@@ -13,8 +13,8 @@ import type { ServeFlags } from './serve-flags.js';
 
 const NAME_WIDTH = 'sentinel'.length;
 /**
- * The parts get their passwords as hashes, and must not answer a service manager for the member. They trust only `--cacert`, and
- * loading other authorities would double the time of their start.
+ * Environment variables that child processes must not inherit. The children get their passwords as hashes, and must not notify a service
+ * manager on the member's behalf. They trust only `--cacert`, and loading other CAs would double their start time.
  */
 const HIDDEN_VARIABLES = {
   VEDETTE_PASSWORD: '',
@@ -36,7 +36,7 @@ export class LocalMachine implements Machine {
     const { cert, certKey, cacert, loglevel: level, logFormat: format, proxyOnly } = flags;
     this.lines = new PartLines({ level, format, hasMember: proxyOnly !== true });
     const usesTls = [cert, certKey, cacert, flags.tls].some((value) => value !== undefined);
-    // The clients of a proxy beside them need no TLS, so it needs no certificate.
+    // The clients of a sidecar proxy need no TLS, so the proxy needs no certificate.
     const needsCertificate = proxyOnly !== true || certKey !== undefined;
     if (usesTls && ((needsCertificate && cert === undefined) || (cacert ?? flags.tls) === undefined))
       throw new ServeError('BAD_SETTING', 'TLS needs --cert, --cert-key and --cacert');

@@ -1,4 +1,4 @@
-/** The way of the operator's commands to a member of `vedette serve`. */
+/** The client with which the operator's commands reach a member of `vedette serve`. */
 import { LoginSource, type LoginFlags } from '../../vedette-cli/logins.js';
 import { ClientConnection } from '../../../client/connection.js';
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
@@ -57,7 +57,7 @@ export class MemberAccess {
     return (await this.request(name, order)).report;
   }
 
-  /** @param subject the user or directive of the order, as bytes. @throws ServeError */
+  /** @param subject the user or directive that the admin command refers to, as bytes. @throws ServeError */
   async request(
     name: MemberName,
     order: Order | null,
@@ -95,8 +95,8 @@ export class MemberAccess {
   }
 
   /**
-   * The report of a member, and those of the others that it knows and that answer.
-   * @param silent these are asked only if that member reaches them, because a dead machine costs a whole timeout
+   * Fetches the report of a member, and the reports of the other members that it knows and that respond.
+   * @param silent members that are queried only if the named member reaches them, because a dead machine costs a full timeout
    * @throws ServeError
    */
   async askAll(name: MemberName, silent: readonly MemberName[] = []): Promise<Report[]> {
@@ -105,7 +105,7 @@ export class MemberAccess {
       !silent.includes(other) || first.reachedRuns.some((run) => run.name === other);
     const others = namesKnownTo(first).filter((other) => other !== first.name && mayAnswer(other));
     const outcomes = await Promise.allSettled(others.map((other) => this.ask(other)));
-    // The first member's notes name the members that do not answer.
+    // Failures are dropped, because the first member's conditions already name the members that do not respond.
     return [first, ...outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []))];
   }
 
@@ -130,11 +130,11 @@ export class MemberAccess {
     return leads;
   }
 
-  /** For a command that runs for long. The function gives the latest reports, and asks for new ones when they are old. */
+  /** For long-running commands: returns a function that gives the latest reports, and requests new ones when they are stale. */
   keptCurrent(first: readonly Report[]): () => readonly Report[] {
     const { clock } = this.machine;
     let [reports, askedAtMs] = [first, clock.monotonicMs()];
-    // The names outlast an outage of all members. Their reports do not, because they would vouch for dead servers.
+    // The member names are kept through an outage of all members. The reports are not, because they would show dead servers as healthy.
     let names = namesKnownTo(first[0]);
     const askAgain = async (): Promise<void> => {
       askedAtMs = Infinity;

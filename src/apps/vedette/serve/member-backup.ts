@@ -1,6 +1,6 @@
 /**
- * Runs `vedette backup --follow` while it is this member's turn. It is a process of its own, because the member's process
- * serves the clients of the proxy.
+ * Runs `vedette backup --follow` while it is this member's turn. The backup runs in a separate process, because the member's process serves
+ * the proxy's clients.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { hasReached } from '../../../member/model/schedule.js';
@@ -27,7 +27,7 @@ import type { ServeFlags } from './serve-flags.js';
 
 const FIRST_RESTART_DELAY_MS = 2000;
 const LONGEST_RESTART_DELAY_MS = 60_000;
-/** The follower stores its last segment before the servers stop. */
+/** The time for the backup process to store its last segment before the servers stop. */
 const STOP_LIMIT_MS = 5000;
 const BUFFER_MB = 32;
 
@@ -62,7 +62,11 @@ export class MemberBackup {
     };
   }
 
-  /** Checks the text of the place and the keys, but not the storage: a member must start while that fails. @throws ServeError */
+  /**
+   * Validates the backup location's syntax and the keys, but does not contact the storage, because a member must start even while the
+   * storage is down.
+   * @throws ServeError
+   */
   static async open(
     machine: LocalMachine,
     flags: ServeFlags,
@@ -97,10 +101,10 @@ export class MemberBackup {
   private reconcile(): void {
     const { member, conditions } = this;
     this.earlierBackups.reconcile();
-    // An archive of an empty group would hide the one that it waits for.
+    // A backup of the still empty group would hide the earlier backup that the member is waiting for.
     if (member.isUndecided) return;
     const password = member.observerLogin?.password ?? '';
-    // After a change of the members' secret the follower starts again, with the new login.
+    // After the members' secret has changed, the backup process restarts with the new login.
     if (password !== this.givenPassword) this.endProcess();
     this.givenPassword = password;
     const others = member.otherReports;
@@ -176,7 +180,7 @@ export class MemberBackup {
     this.onStopped?.();
   }
 
-  /** @param line bytes of the follower's output */
+  /** @param line a line of the backup process's output, as bytes */
   private take(line: string): void {
     if (!/^\{".*\}$/.test(line)) return this.log.warning(line);
     const told = JSON.parse(textFromBytes(line)) as FollowerEvent | FollowerProgress | { error: string };

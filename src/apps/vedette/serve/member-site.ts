@@ -1,4 +1,7 @@
-/** The HTTP port of a member: probes for all, the page for those with a password, and the metrics also for those with a token. */
+/**
+ * The HTTP port of a member: health probes for anyone, the dashboard for clients with a password, and the metrics for clients with a
+ * password or a token.
+ */
 import { credentialsFromText, type Credentials } from '../../../client/credentials.js';
 import { openSite, respond, type Route } from '../../../operations/monitoring/web/site.js';
 import type { HttpListener, HttpResponse } from '../../../base/platform/http.js';
@@ -19,7 +22,7 @@ export async function openMemberSite(
   port = addressOf(self, 'http').port,
 ): Promise<Pick<HttpListener, 'close'>> {
   const { listenTls: tls, list } = access;
-  /** The observer starts at the first request for it, so a member that nobody watches has neither its memory nor its questions. */
+  /** The monitor starts at the first request that needs it, so an unwatched member spends no memory and sends no probes for it. */
   let watching: Promise<Watching> | null = null;
   const route: Route = async (url, method) => {
     if (url.pathname === '/live') return respond(200, 'alive\n');
@@ -43,7 +46,7 @@ export async function openMemberSite(
     mostConnections: access.limits?.portConnections,
     passwordHashes: () => service.acceptedPasswordHashes,
     metricsTokenHashes: () => metricsTokens().map((token) => passwordHash(machine.platform.hash, token)),
-    // A browser keeps a password for one host name, so another site's name for this address gains nothing.
+    // With a password any Host header is accepted: a browser stores a password per host name, so DNS rebinding gains nothing.
     hostNames: access.passwords().length > 0 ? null : list.names.map((name) => addressOf(name, 'http').host),
   };
   const sites = await Promise.all(
@@ -87,7 +90,7 @@ async function watch(
   ];
   const options = authorityFile === undefined ? [] : ['--tls', '--cacert', authorityFile];
   const login = (): Credentials => service.observerLogin ?? credentials;
-  // Servers hide the questions that come with a member's login.
+  // The monitor uses the member's login, because servers hide the commands that come with it.
   const serverCredentials: Credentials = {
     get username() {
       return login().username;
@@ -96,7 +99,8 @@ async function watch(
       return login().password;
     },
   };
-  // The password of this site is the group's, which gives all data. A `--proxy-only` whose password was given up gets no reports.
+  // Keys may be shown, because the dashboard's password is the group's, which grants access to all data. A `--proxy-only` whose password
+  // was retired gets no reports.
   const showsKeys = (): boolean => reports().length > 0;
   const askForLoad = () => askMembersLoad({ ...platform, network }, access.passwords(), reports());
   const monitor = new RequestedMonitor(platform, service, showsKeys, (chronicle) => {

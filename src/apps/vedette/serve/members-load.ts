@@ -1,4 +1,4 @@
-/** Asks the members of `vedette serve` for the waits at the proxies, and for the slow log of their group. */
+/** Queries the members of `vedette serve` for the latencies at their proxies, and for the slow log of their group. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
 import { enumerated } from '../../../base/text/format.js';
 import type { MembersLoad } from '../../../operations/monitoring/load/sample.js';
@@ -14,7 +14,7 @@ import { partsOf } from '../../../client/reply-text.js';
 import { ReportedGroup } from '../../../operations/monitoring/model/served/reported-group.js';
 import { PLAIN_ORDERS } from '../../../operations/monitoring/model/served/command-words.js';
 
-/** Each member with data has the whole slow log, unless it has just started or is cut off. */
+/** A few members are enough, because each member with data has the complete slow log, unless it has just started or is cut off. */
 const ASKED_SLOW_LOGS = 3;
 
 export async function askMembersLoad(

@@ -27,16 +27,19 @@ import { listeningError } from './port-checks.js';
 import type { ServeFlags } from './serve-flags.js';
 
 const RETRY_MS = 250;
-/** After this time a member starts without the name server. */
+/** If its own name has not resolved after this time, a member starts without the name server. */
 const OWN_NAME_MS = 2000;
 
 export interface OwnPlace {
   readonly self: MemberName;
-  /** At least one. */
+  /** The addresses to listen on; at least one. */
   readonly bindHosts: readonly string[];
 }
 
-/** Waits while names do not resolve, because those of a new machine may come late. @throws ServeError */
+/**
+ * Finds this member's name and addresses. Waits while names do not resolve, because the DNS records of a new machine may appear late.
+ * @throws ServeError
+ */
 export async function findPlace(
   platform: Platform,
   flags: ServeFlags,
@@ -64,7 +67,10 @@ export async function findPlace(
   }
 }
 
-/** A member keeps its listeners until it ends. So it waits longer for its own name than a connection does before it takes the last address. */
+/**
+ * Resolves this member's own name. A member keeps its listeners until it exits, so it waits longer than a connection does before falling
+ * back to the last known address.
+ */
 async function refreshOwnName(
   { disk, network, timers }: Platform,
   flags: ServeFlags,
@@ -81,7 +87,7 @@ async function refreshOwnName(
   resolution.cancel();
 }
 
-/** Returns the place, or a sentence about the name that it waits for. */
+/** Returns this member's identity, or a sentence about the unresolved name that it is waiting for. */
 async function tryToFind(
   platform: Platform,
   flags: ServeFlags,
@@ -99,7 +105,10 @@ async function tryToFind(
   return typeof bindHosts === 'string' ? bindHosts : { self, bindHosts };
 }
 
-/** This is no error, because a sidecar may pass connections on to loopback. */
+/**
+ * Whether `--bind` makes this member unreachable for the others. That is not an error, because a sidecar may forward connections to
+ * loopback.
+ */
 async function isHiddenByBind(
   platform: Platform,
   { bind, proxyOnly }: ServeFlags,
@@ -151,7 +160,7 @@ async function localCandidates(
   const local = await localAmong(platform, addresses.flat());
   const namesWith = (wanted: readonly string[]): MemberName[] =>
     names.filter((_, index) => addresses[index].some((address) => wanted.includes(address)));
-  // Several members on one machine differ in --bind, and so does an address that keepalived has not brought up yet.
+  // `--bind` distinguishes several members on one machine, and identifies an address that keepalived has not brought up yet.
   const bound = namesWith(wordsOf(flags.bind ?? ''));
   if (bound.length > 0) return bound;
   const unresolved = names.filter((_, index) => addresses[index].length === 0).map(hostOf);
@@ -199,7 +208,7 @@ async function hostsOfFlag(platform: Platform, bind: string, self: MemberName): 
   const isCovered = (host: string): boolean =>
     !isWildcard(host) &&
     hosts.some((other) => isWildcard(other) && addressFamily(other) === addressFamily(host));
-  // A node announces the first address.
+  // The order matters, because a cluster node announces the first address.
   return [...new Set(hosts)]
     .filter((host) => !isCovered(host))
     .sort(
@@ -207,7 +216,10 @@ async function hostsOfFlag(platform: Platform, bind: string, self: MemberName): 
     );
 }
 
-/** `::` stands for all addresses. So does `0.0.0.0`, which the image has, if the member's name has only IPv6. */
+/**
+ * Expands a wildcard: `::` stands for all addresses. So does `0.0.0.0`, the container image's default, if the member's name has only IPv6
+ * addresses.
+ */
 async function meaningOf(platform: Platform, address: string, self: MemberName): Promise<string[]> {
   if (!isWildcard(address)) return [address];
   const own = address === '::' ? ['::'] : await addressesOf(platform, hostOf(self));
@@ -235,7 +247,10 @@ function addressesOf({ network }: Platform, host: string): Promise<readonly stri
   );
 }
 
-/** With `ip_nonlocal_bind` a machine can listen on any address, so its interfaces decide if they have one of these. */
+/**
+ * Returns the addresses that belong to this machine. With `ip_nonlocal_bind` a machine can listen on any address, so the network interfaces
+ * decide if they have one of the addresses.
+ */
 async function localAmong(platform: Platform, addresses: readonly string[]): Promise<string[]> {
   const possible = await usable(platform, addresses);
   const onInterfaces = interfaceAddresses();

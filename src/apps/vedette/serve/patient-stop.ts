@@ -1,4 +1,4 @@
-/** Keeps a member running after the request to stop, until its group can spare it. */
+/** Keeps a member running after a request to stop, until its group can do without it. */
 import type { Logger } from '../../../base/log/logger.js';
 import type { Clock, Platform } from '../../../base/platform/platform.js';
 import { awaitedStarter, decideStopTurn, type StopTurn } from '../../../member/decisions/stop-turn.js';
@@ -8,7 +8,10 @@ import { waiting } from '../../../member/model/note-kinds.js';
 import { Notes } from '../../../member/notes.js';
 import { STOP_LIMIT_MS } from '../../../member/times.js';
 
-/** The wait and a usual stop fit into the 30 seconds of Kubernetes, and the wait and the longest stop into a minute. */
+/**
+ * With this default, the wait plus a typical stop fit into Kubernetes's grace period of 30 seconds, and the wait plus the slowest stop into
+ * a minute.
+ */
 export const DEFAULT_STOP_WAIT_MS = STOP_LIMIT_MS;
 const LOOK_MS = 100;
 const DEPARTING: StopTurn = {
@@ -16,7 +19,7 @@ const DEPARTING: StopTurn = {
   reason: 'Waiting to stop until the group has a quorum without this member.',
 };
 
-/** Asked at each look. A short wait has no reason for the log. */
+/** Decides at each poll whether the member may stop. A short wait has no `reason` to log. */
 type StopRule = () => { readonly mayStop: boolean; readonly reason?: string };
 
 /**
@@ -55,7 +58,7 @@ export function patientStop(
     if (member.isLeaving || stopWaitMs === 0) return stopOnce();
     member.isLeaving = true;
     member.schedule.onEvent();
-    // A member may have started since it was last asked.
+    // Refreshes the reports first, because another member may have started since the last round.
     if (stopWaitMs === undefined) member.afterRound(look);
     else look();
   };
@@ -79,10 +82,10 @@ function inTurn(clock: Clock, member: Member): StopRule {
     const delayMs = turn.kind === 'stop' ? turn.afterMs : null;
     const isSame = delayMs !== null && delayMs === formerDelayMs;
     formerDelayMs = delayMs;
-    // The report of a member that has gone silent stays until a question times out.
+    // Requests fresh reports, because the report of a member that has gone silent is kept until a request to it times out.
     if (conditions.hasHeld('decided', isSame, delayMs ?? 0)) areReportsNew ??= member.renewReports();
     else areReportsNew = null;
-    // Without a delay all members end. One that hesitated would be left alone, and wait.
+    // A delay of 0 means that all members are stopping. A member that waited for fresh reports would then be left alone, and keep waiting.
     const mayStop = areReportsNew !== null && (delayMs === 0 || areReportsNew());
     return { mayStop, reason: turn.kind === 'wait' ? turn.reason : undefined };
   };

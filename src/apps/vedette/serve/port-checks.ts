@@ -36,7 +36,7 @@ export async function checkPort(
     throw failure('another process accepts connections there');
 }
 
-/** Listens for a moment. Resolves to null if that is possible. */
+/** Briefly listens on the address. Resolves to the error, or to null on success. */
 export function listeningError(
   { network }: Platform,
   address: HostAndPort,
@@ -54,7 +54,7 @@ export function listeningError(
   );
 }
 
-/** Listening replaces whatever has the path. That is right only for the socket of a process that has ended. @throws ServeError */
+/** Checks that the socket path is unused or stale, because listening replaces whatever is at that path. @throws ServeError */
 export async function checkSocket({ disk, network }: Platform, path: string): Promise<void> {
   const isInUse = await new Promise<boolean>((resolve) => {
     const ignore = (): void => undefined;

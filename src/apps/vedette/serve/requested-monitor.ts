@@ -1,4 +1,7 @@
-/** The monitor of a member's page. It runs from a request until nobody has looked for a while, and keeps its history and counts meanwhile. */
+/**
+ * The monitor behind a member's dashboard. It starts at a request, stops when nobody has used it for a while, and keeps its history and
+ * counters in between.
+ */
 import { Chronicle } from '../../../operations/monitoring/history/chronicle.js';
 import type { Monitor } from '../../../operations/monitoring/live/monitor.js';
 import { FailoverCounters } from '../../../operations/monitoring/web/failover-counters.js';
@@ -8,7 +11,10 @@ import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { Report } from '../../../member/model/report.js';
 import type { Service } from './service.js';
 
-/** Longer than the usual intervals of scrapes and health checks, because a first reading waits for silent members. */
+/**
+ * The idle time after which the monitor stops. It is longer than the usual intervals of scrapes and health checks, because a first reading
+ * waits for unreachable members.
+ */
 const UNWATCHED_MS = 90_000;
 
 interface Running {
@@ -34,7 +40,7 @@ export class RequestedMonitor {
     const { monitor, routes } = await (this.running ??= this.start());
     this.timer?.cancel();
     this.timer = this.platform.timers.every(UNWATCHED_MS, () => {
-      // Each open page listens.
+      // Each open dashboard is a listener, and keeps the monitor running.
       if (monitor.listenerCount('status') === 0) this.stop();
     });
     return (await routes)(url, method);
@@ -71,7 +77,7 @@ export class RequestedMonitor {
     };
   }
 
-  /** A change of these is shown immediately, and rates at the monitor's next sample. */
+  /** A summary of the members' roles. A change of roles is shown immediately, whereas rates wait for the monitor's next sample. */
   private get roles(): string {
     const { report, otherReports } = this.service;
     const rolesIn = (each: Report): unknown[] => [

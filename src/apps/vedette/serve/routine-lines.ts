@@ -1,12 +1,12 @@
 /**
- * Takes the routine out of the lines of a member's parts. Redis's format warns of each step of a failover and of each shutdown,
- * and tools rely on that. In a member nobody has to act on these, and the member tells the outcome itself. Pure.
+ * Filters routine messages out of the log lines of a member's components. Redis logs each step of a failover and each shutdown as a
+ * warning, and tools rely on that. In a member nobody has to act on these, and the member logs the outcome itself. Pure.
  */
 import type { LogFormat, LogLevel } from '../../../base/log/logger.js';
 
 export type PartName = 'server' | 'sentinel' | 'member' | 'proxy' | 'backup';
 
-/** The beginnings of texts that the member's own lines replace. Some of them give advice that is wrong for a member. */
+/** Matches the messages that the member's own log lines replace. Some of them give advice that is wrong for a member. */
 const REPLACED: Partial<Record<PartName, RegExp>> = {
   server:
     /^(Received SIG|\w+ is now ready to exit|Not following this master: it does not know yet|Failover auth denied|This master cannot reach enough|(Bad file format|Unexpected end of file) reading the append only file)/,
@@ -14,7 +14,7 @@ const REPLACED: Partial<Record<PartName, RegExp>> = {
   proxy:
     /^(Ready to accept connections|No verified master|Commands wait for a master|The master is |\S+ did not return the cluster topology)/,
 };
-/** Those of warnings about states that end by themselves. They may explain a later warning of the member. */
+/** Matches warnings about transient states. They may explain a later warning of the member. */
 const PASSING = new RegExp(
   `^(${[
     ...['No verified master', 'This server shuts down as a master', 'Not following this master'],
@@ -35,7 +35,7 @@ const PASSING = new RegExp(
       'Cluster state changed',
     ],
     'The rewind drops writes that are not known to be acknowledged. They are kept',
-    // A client asks in plain text when its handshake is slow, as at a start. A client without TLS gets an error of its own.
+    // A client probes in plain text when its handshake is slow, as during a start. A client without TLS gets its own error.
     'Error accepting a client connection: the other side does not speak TLS',
     ...['This server does not lead its durable group', 'This master cannot acknowledge writes'],
     ...['The write of the durable-group-file is stuck', 'There is a child ', 'Manual failover timed out'],
@@ -55,26 +55,26 @@ const SHAPES = {
   },
 };
 
-/** A warning that comes again within this time tells of the same state. */
+/** A warning that recurs within this time is about the same state. */
 const REPEAT_MS = 60_000;
-/** Each new connection of a client has other fields. */
+/** Matches a client's fields, which differ for each new connection and would hide a repeated warning. */
 const CLIENT_FIELD = /[ (][a-z-]+=\S*/g;
 const MOST_REMEMBERED = 100;
 
 export interface LineRules {
   readonly level: LogLevel;
   readonly format: LogFormat;
-  /** False for `--proxy-only`, whose proxy has to tell of the master itself. */
+  /** False for `--proxy-only`, where the proxy itself has to log changes of the master. */
   readonly hasMember: boolean;
 }
 
 export class PartLines {
-  /** The time at which each warning last came. The oldest is the first. */
+  /** The time at which each warning was last seen, oldest first. */
   private readonly warnings = new Map<string, number>();
 
   constructor(private readonly rules: LineRules) {}
 
-  /** The line as the member's log has it; null if it is left out. */
+  /** Returns the line as it appears in the member's log; null if it is dropped. */
   shown(part: PartName, written: string, nowMs: number, shard = ''): string | null {
     const line = written.replace(QUOTED_USER, "$1 ...'").replace(QUOTED_PASSWORD, "$1...':");
     const { level, format, hasMember } = this.rules;

@@ -11,7 +11,7 @@ import { publicKeysOption } from '../backup/key-flags.js';
 import { withoutUrls, type ServeFlags } from './serve-flags.js';
 
 export const LEAST_DOWN_AFTER_MS = 200;
-/** A smaller number has probably lost its unit. */
+/** A smaller limit is probably a number whose unit was forgotten. */
 const LEAST_MEMORY_LIMIT_BYTES = 1024 * 1024;
 const PROXY_ONLY_OPTIONS = ['socket', 'replica-port', 'max-replica-lag', 'user'];
 const ACCESS_GROUP = 'Passwords and TLS:';
@@ -37,7 +37,7 @@ export function addServeCommand(
   const add = (option: Option): void => {
     const variable = `VEDETTE_${option.name().toUpperCase().replaceAll('-', '_')}`;
     const value = environment[variable];
-    // Commander would take any value of a switch's variable for yes.
+    // Commander would treat any value of a boolean flag's environment variable as true.
     const isOff = value !== undefined && (option.required ? value === '' : isNo(value));
     command.addOption(isOff ? option : option.env(variable));
   };
@@ -53,10 +53,10 @@ export function addServeCommand(
   const others = proxyOptions.filter(({ long }) => !command.options.some((option) => option.long === long));
   for (const option of others) command.addOption(option.hideHelp());
   addUrlHook(command, platform).action(async (flags: ServeFlags) => {
-    // Unlike an unknown flag, the variable would be ignored, and an empty group would pass for the copy.
+    // Refused explicitly, because an unknown variable would be ignored, and the empty group would be mistaken for a replica of the source.
     if ((environment.VEDETTE_REPLICATE_FROM ?? '') !== '')
       command.error('error: VEDETTE_REPLICATE_FROM is not supported. Unset it, and use `vedette migrate`.');
-    // As in all commands, the command line comes before the environment.
+    // As in all commands, the command line takes precedence over the environment.
     if (flags.password !== undefined && command.getOptionValueSource('passwordFile') === 'env')
       command.setOptionValue('passwordFile', undefined);
     if (
@@ -85,7 +85,7 @@ export function addServeCommand(
   });
 }
 
-/** By their headings in the help. */
+/** The options, grouped by their headings in the help. */
 function optionGroups(proxyOptions: readonly Option[]): Record<string, Option[]> {
   const shared = (...flags: string[]): Option[] =>
     proxyOptions.filter(({ long = '' }) => flags.includes(long));

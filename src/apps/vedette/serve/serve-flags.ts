@@ -25,7 +25,7 @@ export interface ServeFlags extends ProxyFlags {
   readonly backupKeep?: number;
 }
 
-/** Puts addresses in the place of URLs, whose logins count where no flag gives one. @throws RangeError */
+/** Replaces URLs with addresses. A URL's login applies where no flag gives one. @throws RangeError */
 export function withoutUrls(typed: ServeFlags): ServeFlags {
   const flags = { ...typed };
   const members = (['members', 'witness', 'self'] as const).flatMap((name) => {

@@ -168,7 +168,7 @@ function announce(log: Logger, access: AccessSettings, self: MemberName, lastSha
   log.notice(`Listening on ${bindHostsOf(access).join(' and ')}: ${ports.join(', ')}.`);
 }
 
-/** A server that was started by hand locks only its own files. */
+/** Refuses a directory in which a manually started server runs. Such a server locks only its own files. */
 function refuseRunningServer(disk: Disk, directory: string): void {
   for (const name of [logLockName('appendonlydir', 'appendonly.aof'), 'dump.rdb.lock']) {
     const path = join(directory, name);

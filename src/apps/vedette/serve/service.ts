@@ -5,7 +5,7 @@ import type { Report } from '../../../member/model/report.js';
 
 export interface Service {
   readonly isReady: boolean;
-  /** Only for a proxy that is no member. */
+  /** Set only for a standalone proxy (`--proxy-only`). */
   readonly isListening?: boolean;
   readonly acceptedPasswordHashes: readonly string[];
   readonly proxy: Proxy | null;
@@ -13,6 +13,6 @@ export interface Service {
   readonly report?: Report;
   readonly otherReports: readonly Report[];
   subscribe(subscriber: () => void): () => void;
-  /** A proxy that is no member has {@link otherReports} only until the returned function is called. */
+  /** A standalone proxy (`--proxy-only`) keeps {@link otherReports} current only until the returned function is called. */
   followReports?(onFirstReports: () => void): () => void;
 }

@@ -17,7 +17,7 @@ import { checkPort } from './port-checks.js';
 import { withoutUrls, type ServeFlags } from './serve-flags.js';
 import { UnitState } from './unit-state.js';
 
-/** Apart from the files of a member, which may have the same `--dir`. */
+/** The proxy's subdirectory, which keeps its files apart from those of a member with the same `--dir`. */
 const PROXY_DIRECTORY = 'proxy';
 
 export interface ProxyService {

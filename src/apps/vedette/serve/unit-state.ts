@@ -1,4 +1,4 @@
-/** Tells a systemd unit of `Type=notify` when its member is ready, and how long the stop may take. */
+/** Notifies a systemd unit of `Type=notify` when its member is ready, and of how long the stop may take. */
 import { SystemdNotifier } from '../../../instance/launch/systemd-notifier.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { Platform } from '../../../base/platform/platform.js';
@@ -26,7 +26,7 @@ export class UnitState {
     return notifier && new UnitState(notifier, service);
   }
 
-  /** @param waitMs the longest time before the member begins to stop its parts */
+  /** @param waitMs the maximum time before the member begins to stop its components */
   beginStop(waitMs: number): void {
     this.close();
     this.notifier.send('STOPPING=1');
@@ -45,7 +45,7 @@ export class UnitState {
         withoutLineBreaks((service.report && noteTextsOf(service.report).at(0)) ?? 'Starting'),
       );
     this.close();
-    // A unit cannot become unready again, so no line must claim that all is well.
+    // The status is cleared, because a unit cannot become unready again and a stale line would claim that all is well.
     notifier.sendStatus('');
     notifier.send('READY=1');
   }

@@ -1,4 +1,7 @@
-/** Validates the `user` lines of `--config`. ACL rules name commands, so this takes the server's executable and its command table. */
+/**
+ * Validates the `user` lines of `--config`. ACL rules name commands, so the check runs the server's executable, which has the command
+ * table.
+ */
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { MEMBER_COMMAND } from '../../../instance/administration/protocol.js';
 import { ServeError } from '../../../member/model/errors.js';

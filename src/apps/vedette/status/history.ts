@@ -11,7 +11,7 @@ import { wrap } from '../text-layout.js';
 
 const TIME_WIDTH = 10;
 
-/** @returns the exit status: 0, or 2 if no member answers */
+/** @returns the exit status: 0, or 2 if no member responds */
 export async function history({ machine, target, cli }: Access, screen: Screen): Promise<number> {
   const survey = new Survey(machine, target);
   try {

@@ -1,4 +1,4 @@
-/** `vedette load`: measures a topology for a moment, and prints what takes its time and its memory. */
+/** `vedette load`: measures a topology briefly, and prints what uses its time and its memory. */
 import { formatDuration } from '../../../base/text/format.js';
 import type { KeySearch } from '../../../operations/monitoring/load/key-search.js';
 import { LoadReader } from '../../../operations/monitoring/load/load-reader.js';

@@ -65,7 +65,7 @@ export function printStatus(screen: Screen, status: Status, utcOffsetMs: number,
       groupColumn(status),
     ]);
   }
-  // The causes tell why a verdict is not healthy.
+  // Unhealthy verdicts are omitted by default, because the causes already explain them.
   const forecast = groups.filter(({ verdict }) => showsAll || verdict.health === 'healthy');
   const { own, shared } = forecastsOf(forecast);
   const remarks = [
@@ -131,7 +131,7 @@ function printServedMembers(screen: Screen, status: Status, members: readonly Se
   ]);
 }
 
-/** Their number for the server of a named shard, and otherwise their range. */
+/** The slots of a member's server: their count for a named shard, and otherwise their range. */
 function slotsOf({ group, machine }: ServedMemberStatus, { mode, groups }: Status): string {
   if (mode !== 'cluster' || group === null) return '';
   return machine === undefined ? group : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
@@ -179,7 +179,7 @@ function printCause(
     screen.line(dim(`  ${wrap(describeFact(fact, nowMs), 4, 2)}`));
 }
 
-/** Breaks a long command between its words, in the way that a shell joins again. */
+/** Breaks a long command between its arguments, with shell line continuations. */
 function continued(command: string): string {
   const lines = [COMMAND_INDENT.trimEnd()];
   for (const word of command.match(/(?:'[^']*'|\\.|[^ '])+/g) ?? []) {

@@ -25,7 +25,7 @@ export async function status(access: Access, screen: Screen, showsAll: boolean):
     else screen.json(access.reports === undefined ? model : { ...model, notes });
   } else if (absence !== undefined && model.members.length === 0) {
     screen.line(wrap(`DOWN  ${absence[0].toUpperCase()}${absence.slice(1)}.`, 2, 0));
-    // Nothing shows what should run there, so the step names no program.
+    // It is unknown what should run at the address, so the advice names no executable.
     screen.line('Check the address, and start the member, sentinel or node if it has stopped.');
     screen.line('If the deployment has further addresses, name those too.');
   } else {
@@ -43,7 +43,7 @@ export function utcOffsetOf({ machine: { clock } }: Access): number {
   return clock.utcOffsetMs(clock.nowMs());
 }
 
-/** @param checksAccess also look for instances that accept anybody, unless members run them */
+/** @param checksAccess also look for instances that need no login, unless members run them */
 export async function readStatus(
   { machine, target, cli }: Access,
   checksAccess = false,

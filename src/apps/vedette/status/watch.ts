@@ -1,4 +1,4 @@
-/** `vedette watch`: serves the page, the metrics and the health checks of a topology until it is asked to end. */
+/** `vedette watch`: serves the dashboard, the metrics and the health checks of a topology until it gets a termination signal. */
 import { Monitor } from '../../../operations/monitoring/live/monitor.js';
 import { routesOf } from '../../../operations/monitoring/web/routes.js';
 import type { Screen } from '../screen.js';

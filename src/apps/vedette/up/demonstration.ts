@@ -1,4 +1,4 @@
-/** The parts of a topology that `vedette up` shows. */
+/** The interface through which `vedette up` presents a running topology of any kind. */
 import type { LocalObserver } from '../../../operations/monitoring/live/local-observer.js';
 import type { Roles } from '../../topologies/control/roles.js';
 import type { Member } from '../../topologies/member.js';

@@ -1,4 +1,4 @@
-/** Says what durable mode means for clients: at the start, and after each fault. Pure. */
+/** Explains what durable mode means for clients: at the start, and after each fault. Pure. */
 import { ACKNOWLEDGEMENTS, isDurable } from '../../topologies/durability.js';
 import type { Member } from '../../topologies/member.js';
 
@@ -16,7 +16,7 @@ export function meaningOf(group: readonly Member[]): string | null {
 
 /**
  * The errors that clients get after a fault of the group's master; null if the group is not in durable mode.
- * @param group the master and its replicas, in their present states
+ * @param group the master and its replicas, in their current states
  */
 export function effectOf(fault: MasterFault, group: readonly Member[]): string | null {
   const [first] = group;
@@ -25,7 +25,7 @@ export function effectOf(fault: MasterFault, group: readonly Member[]): string |
     return 'Clients that waited here get an error if another server is master.';
   }
   const count = acknowledgementsOf(first);
-  // One of these servers takes over. It must hear of every acknowledged write, and then needs replicas of its own.
+  // One of these servers becomes the master. It must learn of every acknowledged write, and then needs replicas of its own.
   const needed = Math.max(group.length - count, count + 1);
   const left = group.filter(({ state }) => state === 'running').length;
   if (left < needed) {

@@ -31,7 +31,7 @@ export class EventPrinter {
     observer.on('step', (step) => this.show(step));
   }
 
-  /** Prints one line for each reset, in the place of its steps. */
+  /** Prints a single line for each reset, instead of its steps. */
   follow(control: TopologyControl): void {
     this.isResetting = () => control.runningReset !== null;
     control.on('reset', () => {

@@ -4,9 +4,9 @@ import type { TopologySettings } from '../../topologies/topology.js';
 import type { UpFlags } from './up-plan.js';
 
 /**
- * The settings of the topology. Without an option a kept topology keeps its own setting.
- * @param groupSize the servers of a master: itself and its replicas
- * @throws RangeError if such servers cannot have the settings
+ * The failover settings of the topology. Without an option, a saved topology keeps its own setting.
+ * @param groupSize the number of servers in a group: the master and its replicas
+ * @throws RangeError if a group of this size cannot have the settings
  */
 export function failoverSettingsFrom(
   { durable, fast, guards, engine }: Pick<UpFlags, 'durable' | 'fast' | 'guards' | 'engine'>,

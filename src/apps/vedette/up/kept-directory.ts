@@ -20,7 +20,7 @@ export class KeptDirectory {
   }
 
   /**
-   * @param roles prefixes of the members' folders: `server` for server-1 and so on
+   * @param roles prefixes of the members' subdirectories: `server` for server-1 and so on
    * @throws LabError DIRECTORY_IN_USE
    */
   static async open(platform: Platform, path: string, roles: readonly string[]): Promise<KeptDirectory> {
@@ -31,7 +31,7 @@ export class KeptDirectory {
     return directory;
   }
 
-  /** Marks the begin of the first start of a topology. */
+  /** Marks the beginning of the first start of a topology. */
   begin(): void {
     this.platform.disk.writeFileSync(this.unfinishedMark, Buffer.alloc(0));
   }

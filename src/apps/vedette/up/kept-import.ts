@@ -20,7 +20,7 @@ const KEPT = v.pipe(
   }),
 );
 
-/** For a new topology. @param name tells the topologies of one directory apart */
+/** Saves the logins of a new topology. @param name distinguishes the topologies in one directory */
 export function keepImport(
   disk: Disk,
   directory: string,

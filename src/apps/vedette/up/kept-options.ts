@@ -9,8 +9,8 @@ export function isGiven(command: Command, option: string): boolean {
 
 /**
  * @param summary describes the topology in the directory
- * @param kept numbers of that topology, by the option that sets them
- * @throws LabError OTHER_TOPOLOGY when a given option asks for another number
+ * @param saved the numbers of that topology, keyed by the option that sets them
+ * @throws LabError OTHER_TOPOLOGY when a given option requests another number
  */
 export function requireMatchingOptions(
   command: Command,

@@ -18,7 +18,7 @@ export interface PortChoice {
   readonly ports: readonly number[];
 }
 
-/** The ports to try in place of this one: some above it, then the default and some above that. */
+/** The ports to try instead of this one: some above it, then the default and some above that. */
 export function portsNear(port: number, defaultPort: number): number[] {
   const from = (first: number): number[] =>
     Array.from({ length: ATTEMPTS }, (_, index) => first + index * STEP);

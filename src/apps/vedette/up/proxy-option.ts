@@ -6,8 +6,8 @@ import { HOST } from '../../topologies/topology.js';
 import type { UpFlags } from './up-plan.js';
 
 /**
- * The setting of the topology.
- * @throws RangeError if the given port is in use. Other ports for the members would not help, so it is no PORT_IN_USE.
+ * The proxy setting for the topology.
+ * @throws RangeError if the given port is in use. It is not PORT_IN_USE, because other ports for the members would not help.
  */
 export async function proxyFrom(
   platform: Platform,

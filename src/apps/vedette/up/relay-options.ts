@@ -38,7 +38,8 @@ export async function relaysFor(platform: Platform, flags: RelayFlags): Promise<
   const isAsked = linkFaults === true || bind !== undefined || announceHost !== undefined;
   if (isAsked && !canRelay(platform))
     throw new LabError('NOT_SUPPORTED', '--link-faults, --bind and --announce-host need Linux');
-  // The dashboard has a button that cuts a member off. It gets its relays unless they would add to a pause that is measured, or to kept files.
+  // The dashboard's button that cuts a member off needs relays. They are enabled for it, unless they would lengthen a measured pause or
+  // change saved configuration files.
   const isForButton =
     watch === true && exec === undefined && dir === undefined && !fast && canRelay(platform);
   const exposure = await exposureFor(platform, flags);
@@ -69,7 +70,7 @@ async function exposureFor(platform: Platform, { bind, announceHost, dir }: Rela
   return { hosts: [...new Set(hosts)].filter((host) => host !== RELAY_HOST), announcedHost };
 }
 
-/** Sentinels and cluster nodes announce numbers unless they are configured otherwise. */
+/** Resolves a host name, because sentinels and cluster nodes announce numeric addresses by default. */
 function numericHost({ network }: Platform, host: string, flag: string): Promise<string> {
   return new Promise((resolve, reject) => {
     network.resolve(host, (error, _first, _isLastKnown, all) => {

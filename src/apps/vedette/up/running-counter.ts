@@ -1,6 +1,6 @@
 /**
- * A client that increments one key through the proxy, without retries. It shows the value, and says after each failover
- * whether a number was left out or came twice.
+ * A client that increments one key through the proxy, without retries. It shows the value, and reports after each failover whether a number
+ * was skipped or repeated.
  */
 import { ClientConnection } from '../../../client/connection.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
@@ -12,9 +12,9 @@ export const COUNTER_KEY = 'vedette:counter';
 const INTERVAL_MS = 20;
 
 export interface CounterOutput {
-  /** Shows the present state in one line. */
+  /** Shows the current state in one line. */
   readonly onState: (text: string) => void;
-  /** Tells of a failover, a gap or an error. */
+  /** Reports a failover, a gap or an error. */
   readonly onReport: (text: string) => void;
 }
 

@@ -21,7 +21,10 @@ interface Choice extends PortChoice {
   readonly sentinels: readonly number[];
 }
 
-/** Other values for the options: first for the sentinels alone, if they do not follow `--port` well, then for all members. */
+/**
+ * Alternative values for the port options: first for the sentinels alone, if the ports that follow from `--port` are unsuitable, then for
+ * all members.
+ */
 export function otherChoices(platform: Platform, flags: SentinelPortFlags): Choice[] {
   const { port, sentinelPort } = flags;
   const masterPorts = portsNear(port, DEFAULT_MASTER_PORT);

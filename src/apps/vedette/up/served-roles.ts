@@ -19,14 +19,14 @@ export class ServedRoles implements Roles {
   /** The recorded master of one slot of each shard. */
   private readonly known = new Map<number, Member>();
 
-  /** @param slots one of each shard */
+  /** @param slots one slot of each shard */
   private constructor(
     private readonly topology: ServedTopology,
     private readonly slots: readonly number[],
   ) {}
 
   static async of(topology: ServedTopology): Promise<ServedRoles> {
-    // The keys of the terminal hit the first master, which should be that of the counter.
+    // The keyboard shortcuts apply faults to the first master, which should be the one with the demo counter's key.
     return new ServedRoles(topology, [
       keySlot(COUNTER_KEY),
       ...((await topology.shardServers?.firstSlots()) ?? []),
@@ -81,7 +81,7 @@ export class ServedRoles implements Roles {
     return lags.find((lag) => lag !== null) ?? null;
   }
 
-  /** The members elect their first master, so any roles are initial ones. */
+  /** The members elect their first master, so any assignment of roles counts as the initial one. */
   notAsAtFirst(): Promise<string | null> {
     return this.unsettled();
   }
@@ -117,7 +117,7 @@ export class ServedRoles implements Roles {
     const { topology } = this;
     if (topology.shardServers !== null) return (await topology.shardServers.ownerOf(slot))?.member ?? null;
     const members = running(topology.members);
-    // A member that has just started may not answer yet.
+    // A member that has just started may not respond yet.
     const reports = await Promise.allSettled(
       members.map((member) => topology.access.ask(topology.nameOf(member))),
     );

@@ -51,9 +51,9 @@ export function namesFrom(port: number, host = HOST): MemberName[] {
 export class ServedTopology extends Topology {
   readonly masterName = 'mymaster';
   readonly names: readonly MemberName[];
-  /** Each has the address of its server, under which failovers and the page name it. */
+  /** Each member has the address of its server, by which failover events and the dashboard name it. */
   readonly members: readonly Member[];
-  /** No link fault affects it. */
+  /** A client for the members that no link fault affects. */
   readonly access: MemberAccess;
   proxy: TopologyProxy | null = null;
   /** Null without shards. */
@@ -91,7 +91,7 @@ export class ServedTopology extends Topology {
         command: [executablePath('vedette'), 'serve', '--self', name, ...flags, ...ownFlags],
         isSupervisor: true,
         environment: {
-          // The user's variables may name the backups or the source of a real group.
+          // The user's environment variables may name the backups or the migration source of a real group.
           ...withoutInherited(platform.processes.environment),
           VEDETTE_PASSWORD: this.password ?? '',
           [SOURCE_ADDRESS_VARIABLE]: source ?? '',
@@ -114,7 +114,7 @@ export class ServedTopology extends Topology {
     return addressOf(this.nameOf(member), 'clients');
   }
 
-  /** The members form a new group, so the proxy starts anew too and keeps nothing of the former one. */
+  /** The members form a new group, so the proxy restarts too and forgets the former group. */
   override async startAnew(): Promise<void> {
     await this.proxy?.close();
     this.proxy = null;

@@ -1,4 +1,7 @@
-/** The load that the page of `vedette up` can switch on: a few writes a second, with their pauses and errors. It uses the proxy if there is one. */
+/**
+ * The load that the dashboard of `vedette up` can switch on: a few writes per second, with their pauses and errors. It uses the proxy if
+ * there is one.
+ */
 import { MasterDiscovery } from '../../../client/master-discovery.js';
 import { discoveryLogins } from '../../../operations/monitoring/live/local-observer.js';
 import type { LabState } from '../../../operations/monitoring/web/messages.js';
@@ -16,7 +19,7 @@ const KEPT = { samples: 240, pauses: 5 };
 const KEY_COUNT = 50;
 /** In a cluster only some keys fail, so failures that are this close belong to one pause. */
 const PAUSE_GAP_MS = 600;
-/** A write that has waited so long belongs to a pause, too. */
+/** A write that has waited this long also counts as part of a pause. */
 const LONG_WAIT_MS = 250;
 
 export class SmallLoad {

@@ -1,4 +1,4 @@
-/** What `vedette up --tls` tells about its certificates: to a person and to a program. */
+/** What `vedette up --tls` prints about its certificates, as text and as JSON. */
 import type { Topology } from '../../topologies/topology.js';
 import type { Screen } from '../screen.js';
 

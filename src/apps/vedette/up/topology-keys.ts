@@ -1,4 +1,4 @@
-/** The keys of `vedette up`, which apply faults. */
+/** The keyboard shortcuts of `vedette up`, which apply faults. */
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { titleOf, leadOf } from '../../../operations/monitoring/headline.js';
 import type { Status } from '../../../operations/monitoring/model/status.js';
@@ -19,7 +19,7 @@ const CTRL_D = '\x04';
 export class TopologyKeys {
   private readonly stopListening: () => void;
   private quit: () => void = () => undefined;
-  /** The previous key's action. The actions run one after another. */
+  /** The action of the previous keystroke. The actions run one after another. */
   private busy: Promise<void> = Promise.resolve();
 
   constructor(
@@ -92,7 +92,7 @@ export class TopologyKeys {
     return master === undefined ? null : [master, ...(await roles.replicasOf(master))];
   }
 
-  /** Says what clients of a durable group meet. Those of a proxy only wait. */
+  /** Explains which errors the clients of a durable group get after a fault. Clients of a proxy only wait. */
   private explain(fault: MasterFault, group: readonly Member[]): void {
     if (this.demonstration.proxy !== null) return;
     const effect = effectOf(fault, group);
@@ -136,7 +136,7 @@ export class TopologyKeys {
   }
 }
 
-/** Why the topology is not healthy. The commands of the causes are left out, because the keys repair it. */
+/** The reasons why the topology is not healthy. The suggested repair commands are omitted, because the keyboard shortcuts repair it. */
 function reasonsOf(status: Status, utcOffsetMs: number): string[] {
   const lead = leadOf(status);
   return [

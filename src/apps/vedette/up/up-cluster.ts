@@ -75,7 +75,7 @@ class ClusterDemonstration implements Demonstration {
     if (flags === '') screen.indented(`new Redis.Cluster([{ host: '${host}', port: ${port} }])`);
   }
 
-  /** Not needed, because the other nodes turn a replaced master into a replica at once. */
+  /** No explanation is needed, because the other nodes immediately turn a replaced master into a replica. */
   explainRestart(): Promise<null> {
     return Promise.resolve(null);
   }

@@ -13,7 +13,7 @@ import type { Demonstration } from './demonstration.js';
 
 export interface ControlOptions {
   readonly host: string;
-  /** 0 for a free one. */
+  /** The control's HTTP port; 0 for a free one. */
   readonly port: number;
   /** Whether other machines can reach the members. */
   readonly isExposed: boolean;
@@ -49,7 +49,7 @@ export async function openControl(
     variables: () => demonstration.environment(),
   });
   let isClosed = false;
-  // A reset ends all members, which is no fault.
+  // A reset kills all members, which is not reported as a fault.
   const isReported = (): boolean => !isClosed && control.runningReset === null;
   for (const member of topology.members) {
     member.on('exit', ({ code, signal }, timeMs) => {

@@ -1,4 +1,4 @@
-/** The live page of `vedette up --watch`, with its buttons. */
+/** The live dashboard of `vedette up --watch`, with its buttons. */
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress } from '../../../client/address.js';
 import { Monitor } from '../../../operations/monitoring/live/monitor.js';
@@ -23,7 +23,7 @@ export async function openPage(
   const access = await demonstration.access();
   const monitor = new Monitor(access.machine, access.target, access.cli, demonstration.observer);
   const buttons = new Buttons(access, demonstration, control, monitor);
-  // This page has no password, so it shows keys only if the servers are as open.
+  // This dashboard has no password, so it shows keys only if the servers need none either.
   const isOpen =
     access.target.serverCredentials.password === undefined && demonstration.topology.tls === null;
   const route = routesOf(platform, monitor, buttons, () => isOpen);
@@ -51,7 +51,7 @@ class Buttons extends EventEmitter<{ change: [] }> implements Lab {
     private readonly monitor: Monitor,
   ) {
     super();
-    // The keys of the terminal and `vedette control` change the members too.
+    // The keyboard shortcuts and `vedette control` change the members too.
     const onChange = (): void => void this.emit('change');
     monitor.on('status', onChange);
     control.on('fault', onChange).on('reset', onChange);

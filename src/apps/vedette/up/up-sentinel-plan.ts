@@ -67,7 +67,7 @@ export function planSentinel(platform: Platform, flags: UpSentinelFlags, context
   };
 }
 
-/** Adds the settings that `--demo` stands for. A durable group needs two replicas to go on after a failover. */
+/** Adds the settings that `--demo` stands for. A durable group needs two replicas to continue after a failover. */
 function withDemoFlags(flags: UpSentinelFlags): UpSentinelFlags {
   if (flags.demo !== true || flags.engine !== 'vedette') return flags;
   return { ...flags, fast: true, guards: true, ...(flags.replicas >= 2 ? { durable: true } : {}) };

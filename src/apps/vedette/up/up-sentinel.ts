@@ -102,7 +102,7 @@ class SentinelDemonstration implements Demonstration {
     );
   }
 
-  /** Whether clients find another master. */
+  /** Whether the sentinels now direct clients to another master. */
   private isReplaced(member: Member): boolean {
     const { master } = this.observer.discovery!;
     return master !== null && master.address.port !== member.address.port;

@@ -31,7 +31,7 @@ import {
 /** Members start their servers one after the other, so they get a multiple of the usual time. */
 const START_FACTOR = 4;
 
-/** The ports of a member that lie in other blocks of {@link ReservedPorts}, and the distance of its highest port. */
+/** The distances of a member's ports that lie in other blocks of {@link ReservedPorts}, and the distance of its highest port. */
 const NEAR_PORT_DISTANCES = [1000, 2000, 3000];
 const FAR_PORT_DISTANCE = 20_000;
 const SHARD_PORT_STEP = 20;
@@ -48,7 +48,7 @@ export function servedConfiguration(imported: ImportedConfiguration | null): Pic
   const isManaged = ([name, user]: Words): boolean =>
     name in RESERVED_DIRECTIVES ||
     name === 'rename-command' ||
-    // A migration does not weaken the members' fsync policy either.
+    // An imported configuration must not weaken the members' fsync policy, just as a migration does not.
     name.includes('appendfsync') ||
     (name === 'user' && /^(default$|vedette-)/.test(user));
   const { server: password } = imported.access.passwords;
@@ -78,7 +78,7 @@ export async function demonstrateServe(
   return startAtPort(platform, choice, others, async (wanted) => {
     const reserved = new ReservedPorts(platform);
     const first = wanted === 0 ? await reservePorts(platform, reserved, shardCount) : wanted;
-    // The members of an earlier run may still be ending. That is not worth a wait if other ports will do.
+    // The members of an earlier run may still be exiting. Waiting for them is needed only if no other ports may be used.
     await (choice.mayMove ? requireFreePorts : waitForFreePorts)(platform, servedPorts(first, shardCount));
     const startTimeoutMs = START_FACTOR * defaultLimitMs(platform);
     const topology = new ServedTopology(platform, {
@@ -104,7 +104,7 @@ async function reservePorts(
   );
   const distances = [...new Set([...NEAR_PORT_DISTANCES, ...shardBlocks])];
   for (;;) {
-    // The first port of the row is the proxy's.
+    // The first port of the reserved range is the proxy's.
     const port = 1 + (await reserved.takeRow(1 + MEMBER_COUNT, FAR_PORT_DISTANCE, distances));
     if ((await usedOf(platform, servedPorts(port, shardCount))).length === 0) return port;
   }

@@ -1,6 +1,6 @@
 /**
- * `vedette up`: runs a topology. On a terminal it prints the events and accepts keys. Without a terminal it runs until
- * a signal ends it. With --exec it runs a command against the topology and ends with the command's status.
+ * `vedette up`: runs a topology. On a terminal it prints the events and accepts keyboard shortcuts. Without a terminal it runs until a
+ * signal stops it. With --exec it runs a command against the topology and exits with the command's status.
  */
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
@@ -32,7 +32,7 @@ export interface UpOptions {
   readonly isVerbose: boolean;
   /** On a terminal, run a counter through the proxy. */
   readonly hasCounter: boolean;
-  /** Serve the live page, on this port or on the usual one; null: no page. */
+  /** Serve the live dashboard, on this port or on the default one; null for no dashboard. */
   readonly page: { readonly port: number | undefined } | null;
   readonly control: ControlOptions;
 }
@@ -52,8 +52,7 @@ export async function up(
 ): Promise<number> {
   const { command, summary } = options;
   const startMs = platform.clock.monotonicMs();
-  // If the end is requested during the start, the start completes first, so that closing the topology ends every
-  // process.
+  // If a stop is requested during the start, the start completes first, so that closing the topology stops every process.
   let mustEnd = false;
   let end = (): void => undefined;
   const askedToEnd = new Promise<void>((resolve) => (end = resolve));
@@ -83,7 +82,8 @@ export async function up(
         return await runCommand(platform, command, environment, topology.guard);
       } finally {
         site.close();
-        // A reset would start members after the end of the topology. Its caller gets its failure.
+        // Waits for a running reset, which would otherwise start members after the topology is closed. Its failure is reported to its
+        // caller.
         await Promise.allSettled([site.control.runningReset]);
         demonstration.observer.stop();
       }

@@ -72,7 +72,7 @@ async function resyncServer(
   const problem = members.find((each) => each.name === name)?.problem ?? null;
   if (problem !== null) throw new ServeError('REFUSED', `${name} cannot resynchronize: ${problem}`);
   const { differing, unanswered } = namesIn(before);
-  // Without a majority the operator's choice says which data are wrong.
+  // Without a majority, the operator's choice of member decides whose data are wrong.
   const sources = set.names.filter(
     (each) => each !== name && !unanswered.includes(each) && !(hasMajority && differing.includes(each)),
   );
@@ -121,7 +121,11 @@ async function switchOver(access: MemberAccess, master: Server, successor: Membe
   }
 }
 
-/** Resolves to the last problem, or null. Asks the server itself, because the report of its member may be older than the last command. @throws ServeError */
+/**
+ * Waits until the server is in sync. Resolves to the last problem, or null. Queries the server itself, because its member's report may
+ * predate the last command.
+ * @throws ServeError
+ */
 async function untilInSync(access: MemberAccess, member: Server, limitMs: number): Promise<string | null> {
   const { clock, timers } = access.machine;
   let problem: string | null = null;
@@ -135,7 +139,7 @@ async function untilInSync(access: MemberAccess, member: Server, limitMs: number
       if (problem === null) break;
     } catch (error) {
       if (!(error instanceof ServeError)) throw error;
-      // A change of role closes connections. The wait ends only if the member is gone too.
+      // A role change closes connections, so the wait ends only if the member is unreachable too.
       problem = error.message;
       await access.ask(member.name);
     }

@@ -28,16 +28,16 @@ const MAX_ATTEMPTS = 10;
 const RETRY_MS = 500;
 
 export interface ShardResult extends CheckReport {
-  /** Only with `--shards`. */
+  /** The shard's name; only with `--shards`. */
   readonly name?: string;
   readonly master: MemberName | null;
 }
 
 export interface Verification {
   readonly outcome: Outcome;
-  /** A group has one. */
+  /** The result of each shard. An unsharded group has one. */
   readonly shards: readonly ShardResult[];
-  /** The witnesses and spare nodes that do not answer. */
+  /** The witnesses and spare nodes that do not respond. */
   readonly silentWithoutData: readonly MemberName[];
 }
 
@@ -69,7 +69,7 @@ function withMemberNames(report: CheckReport, { shard }: ReplicaSet): CheckRepor
   };
 }
 
-/** The report of the master's member; undefined if those that answer show no master. */
+/** The report of the master's member; undefined if the members that respond show no master. */
 async function masterOf(access: MemberAccess, { names, shard }: ReplicaSet): Promise<Report | undefined> {
   const outcomes = await Promise.allSettled(names.map((name) => access.ask(name)));
   const reports = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
@@ -159,7 +159,7 @@ export async function verifyShard(
   };
 }
 
-/** A check that is running already may have hashed older data, so only a later one counts. */
+/** A check that is already running may have hashed older data, so only a later check is accepted. */
 async function runCheck(
   { machine }: MemberAccess,
   connection: ClientConnection,

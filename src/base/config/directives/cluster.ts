@@ -28,7 +28,7 @@ function checkAnnouncedAddress(value: string): string | null {
 export const clusterDirectives = {
   'cluster-enabled': yesNo(false, { immutable: true }),
   'cluster-config-file': text({ default: 'nodes.conf', immutable: true }),
-  // The cluster manager of Valkey moves no slot from a node without this directive.
+  // Valkey's cluster manager refuses to move slots from a node that lacks this directive.
   'cluster-databases': integer({
     default: 1,
     min: 1,

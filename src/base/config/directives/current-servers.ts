@@ -1,6 +1,6 @@
 /**
- * Directives of Redis 8.10 and Valkey 9.1 that concern nothing in this server. Their values are checked, kept and written
- * back, so that the files of these servers load and CONFIG GET answers their tools.
+ * Directives of Redis 8.10 and Valkey 9.1 that have no effect in this server. Their values are checked, stored and written back, so that
+ * the files of those servers load and their tools can use CONFIG GET.
  */
 
 import { refused, type Directive, type DirectiveTable } from '../directive.js';
@@ -30,7 +30,7 @@ function bytesOrUnlimited(): Directive<number> {
   return { ...directive, type: { ...type, parse } };
 }
 
-/** Accepts only the default, because to ignore another value would give access that the operator has withheld, or other data. */
+/** Accepts only the default, because ignoring another value would grant access that the operator has withheld, or yield different data. */
 function onlyDefault<Value>({ type, ...directive }: Directive<Value>, reason: string): Directive<Value> {
   const parse: typeof type.parse = (words, context) => {
     const parsed = type.parse(words, context);
@@ -41,7 +41,7 @@ function onlyDefault<Value>({ type, ...directive }: Directive<Value>, reason: st
 
 const ofBoth = {
   'cluster-slot-stats-enabled': someOf(['no', 'yes', 'cpu', 'net', 'mem'], 'no', none),
-  // Not `isRecent`: the two have different defaults, so a rewritten file keeps the line.
+  // Not `isRecent`, because Redis and Valkey have different defaults, so a rewritten file keeps the line.
   'hide-user-data-from-log': yesNo(false),
   'max-new-connections-per-cycle': number(10, 1, 1000),
   'max-new-tls-connections-per-cycle': number(1, 1, 1000),

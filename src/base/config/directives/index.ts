@@ -1,6 +1,6 @@
 /**
- * The table of all directives, for parsing, CONFIG, the command line and the tests of conf/. Each file of this folder
- * declares the directives of one topic.
+ * The table of all directives, for parsing, CONFIG, the command line and the tests of conf/. Each file in this directory declares the
+ * directives of one topic.
  */
 
 import type { ValuesOf } from '../directive.js';

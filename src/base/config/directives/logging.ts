@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 export const loggingDirectives = {
   loglevel: choice(['debug', 'verbose', 'notice', 'warning', 'nothing'], 'notice'),
   logfile: text({ immutable: true }),
-  /** Valkey's `legacy` is `redis`. It stays a value of its own, because Valkey refuses the other word in a file. */
+  /** Valkey's `legacy` is the same format as `redis`. It stays a separate value, because Valkey refuses `redis` in a file. */
   'log-format': choice(['redis', 'legacy', 'logfmt', 'json'], 'redis', { isRecent: true }),
   'log-timestamp-format': choice(['legacy', 'iso8601', 'milliseconds'], 'legacy', { isRecent: true }),
   'always-show-logo': yesNo(false, { immutable: true }),

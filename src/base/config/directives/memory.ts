@@ -32,7 +32,7 @@ export const memoryDirectives = {
   'lfu-decay-time': integer({ default: 1, min: 0, max: INT_MAX }),
   'active-expire-effort': integer({ default: 1, min: 1, max: 10 }),
   'lazyfree-lazy-eviction': yesNo(false),
-  /** These two choose between DEL and UNLINK in the replication stream. */
+  /** These two directives choose between DEL and UNLINK in the replication stream. */
   'lazyfree-lazy-expire': yesNo(false),
   'lazyfree-lazy-server-del': yesNo(false),
   'lazyfree-lazy-user-del': yesNo(false),

@@ -34,9 +34,10 @@ export const persistenceDirectives = {
   'rdb-version': integer({ default: 10, min: 10, max: 11 }),
   // Not in Redis: the format of files and of DUMP for data that the versions above cannot hold.
   'rdb-dialect': choice(['redis', 'valkey'], 'redis'),
-  // Not in Redis: how stream elements of three certain lengths are written, on which stock servers disagree.
+  // Not in Redis: how to encode the listpack back-length of stream elements of three particular sizes, on which Redis and Valkey versions
+  // disagree.
   'rdb-back-lengths': choice(['auto', 'long', 'short'], 'auto'),
-  // Of Valkey, which reads versions of Redis only when this is relaxed. This server always reads those that it knows.
+  // From Valkey, which reads Redis's RDB versions only when this is relaxed. This server always reads the versions that it knows.
   'rdb-version-check': choice(['strict', 'relaxed'], 'strict', { effect: 'none', isRecent: true }),
   'rdb-del-sync-files': yesNo(false),
   'rdb-save-incremental-fsync': yesNo(true),

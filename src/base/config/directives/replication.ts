@@ -4,7 +4,7 @@ import type { DirectiveTable } from '../directive.js';
 import { masterAddress, serverAddresses } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
-/** The cluster bus has four bits for it. */
+/** The cluster bus has four bits for the election penalty. */
 export const GREATEST_HANDICAP = 15;
 
 export const LONGEST_LEASE_MS = 250;

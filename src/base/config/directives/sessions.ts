@@ -5,7 +5,7 @@ import { INT_MAX, integer, memory } from '../value-types.js';
 
 const MEGABYTE = 1024 * 1024;
 
-/** All sessions are one string in a snapshot, so the upper bounds keep them below V8's limit for strings. */
+/** A snapshot stores all sessions in one string, so the upper bounds keep them below V8's limit for strings. */
 export const sessionDirectives = {
   'session-max-reply-bytes': memory({ default: 4 * MEGABYTE, min: 0, max: 64 * MEGABYTE }),
   'session-max-memory': memory({ default: 64 * MEGABYTE, min: 0, max: 256 * MEGABYTE }),

@@ -46,7 +46,7 @@ export class EmbeddedConnection implements Connection {
   private readonly incoming: Flow;
   private readonly outgoing: Flow;
   private innerIsClosed = false;
-  /** Whether the real connection was asked to close. It then reports `onClose` itself. */
+  /** Whether the real connection has been told to close. It then reports `onClose` itself. */
   private innerEnds = false;
   private ownerPaused = false;
   private isReading = true;

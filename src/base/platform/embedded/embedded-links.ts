@@ -60,7 +60,7 @@ export class EmbeddedLinks {
   opened(connection: Connection): void {
     this.openedInside.set(`${connection.localPort} ${connection.remotePort}`, connection);
     if (!this.isFaulty) return;
-    // The other end may have been accepted first. It then took this one for an outside program's, and stopped reading.
+    // The other end may have been accepted first. It then mistook this connection for an outside program's, and stopped reading.
     const { localPort, remotePort } = connection;
     for (const other of [...this.connections])
       if (other.localPort === remotePort && other.remotePort === localPort) other.continueIfPossible();

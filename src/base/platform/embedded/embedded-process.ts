@@ -150,7 +150,7 @@ export class EmbeddedProcess implements Platform, Owners {
     else if (!this.table.deliver(signal)) this.end({ code: null, signal }, 'end');
   }
 
-  // The following methods are for the parts of this process.
+  // The following methods are for the components of this process.
 
   /** Runs code of the process: now, or when the process continues. */
   run(code: () => void): void {
@@ -164,7 +164,7 @@ export class EmbeddedProcess implements Platform, Owners {
   }
 
   afterDelay(_delayMs: number, effect: () => void): void {
-    // A disk in memory takes no time.
+    // Operations on a disk in memory have no delay.
     this.machine.timers.endOfTurn(effect);
   }
 

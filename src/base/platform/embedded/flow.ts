@@ -1,10 +1,10 @@
 /**
- * One direction of a connection. Passes items on at once, or later and in order if a gate is closed or delays them. It
- * does not know connections or processes.
+ * One direction of a connection. Passes items on immediately, or later and in order if a gate is closed or delays them. It knows nothing of
+ * connections or processes.
  */
 import type { Clock, Timer, Timers } from '../platform.js';
 
-/** An item of a connection. `begin` asks for the connection, `connect` confirms it. */
+/** An item of a connection. `begin` requests the connection, `connect` confirms it. */
 export type FlowItem =
   | { readonly kind: 'data'; readonly bytes: Buffer }
   | { readonly kind: 'begin' | 'connect' | 'end' | 'destroy' | 'reset' }

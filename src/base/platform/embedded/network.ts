@@ -39,7 +39,7 @@ export class EmbeddedNetwork implements Network {
     onReady: ReadyCallback,
   ): void {
     if ('path' in address && this.owner.isInMemory(address.path)) {
-      // Such a socket only serves as a lock, which its owner then has. No program can connect to it.
+      // A Unix socket on a disk in memory only serves as a lock, which its owner gets. No program can connect to it.
       this.owner.post(() => onReady(null, { address, close: () => undefined }));
       return;
     }

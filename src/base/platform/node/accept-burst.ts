@@ -1,23 +1,23 @@
 /**
- * Lets accepting go first during a reconnect storm.
+ * Prioritizes accepting connections during a reconnect storm.
  *
  * Node accepts one connection in each turn of the event loop. If each turn also sets up a connection, the others wait in the kernel's queue
- * until their clients have timed out. All work is then wasted, and the storm never ends. So while connections arrive in every turn, few
- * are set up. The rest waits in this process, where the newest can be preferred.
+ * until their clients have timed out. All work is then wasted, and the storm never ends. So while connections arrive in every turn, few are
+ * set up. The rest wait in this process, where the newest can be preferred.
  */
 
-/** So many connections without a quiet turn are a burst. */
+/** This many connections without a quiet turn count as a burst. */
 const BURST_ACCEPTS = 16;
-/** During a burst some connections are set up after so many accepts, or after this time. */
+/** During a burst, some connections are set up after this many accepts, or after this time. */
 const HOLD_ACCEPTS = 32;
 const HOLD_MS = 20;
 
 export class AcceptBurst {
-  /** No connection should be set up now. */
+  /** Whether the setup of connections is currently deferred. */
   isHolding = false;
-  /** They set up a few waiting connections, and return true if they want another call in a later turn. */
+  /** Callbacks that set up a few waiting connections, and return true if they want another call in a later turn. */
   readonly consumers: (() => boolean)[] = [];
-  /** Since the last quiet turn: now, at the end of the last turn, and at the last call of the consumers. */
+  /** The accepts since the last quiet turn, counted now, at the end of the last turn, and at the last call of the consumers. */
   private accepts = 0;
   private seenAccepts = 0;
   private releasedAccepts = 0;

@@ -2,7 +2,10 @@
 import type { AcceptBurst } from './accept-burst.js';
 
 const CONNECTIONS_PER_TURN = 8;
-/** When the oldest connection has waited for so long, its client may time out before it is served. Most turns then go to the newest. */
+/**
+ * When the oldest connection has waited this long, its client may time out before it is served. Most turns then serve the newest
+ * connections.
+ */
 const STALE_MS = 200;
 const MOST_WAITING = 8192;
 
@@ -13,7 +16,7 @@ export class AcceptQueue {
     burst.consumers.push(() => this.beginSome());
   }
 
-  /** Calls `begin` when it is its turn. */
+  /** Queues a connection, and calls `begin` when its turn comes. */
   enter(begin: () => void): void {
     const { waiting, burst } = this;
     if (waiting.length === 0 && !burst.isHolding) return begin();

@@ -1,6 +1,6 @@
 /**
- * Lets this process end although it has clients that are connected to a server inside it. An application that was tested
- * with a mock often never closes its client, and the open socket would keep the test runner alive.
+ * Lets this process exit although it has clients that are connected to a server inside it. An application that was tested with a mock often
+ * never closes its client, and the open socket would keep the test runner alive.
  */
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
@@ -21,7 +21,7 @@ export function moveClientsToBackground(port: number): void {
     });
   });
 
-  // During a test the runner's timeout keeps the process alive. Nothing does while a module waits for a reply as it loads.
+  // During a test the runner's timeout keeps the process alive, but nothing does while a module awaits a reply at load time.
   const timers = new NodeTimers();
   let knownBytes = 0;
   process.on('beforeExit', () => {

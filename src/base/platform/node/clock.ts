@@ -2,7 +2,7 @@
 import * as hooks from 'node:perf_hooks';
 import type { Clock } from '../platform.js';
 
-/** The module's export is a getter, which would run at each reading. */
+/** Read once, because the module's export is a getter, which would otherwise run at each clock reading. */
 const { performance } = hooks;
 
 export class NodeClock implements Clock {

@@ -4,7 +4,7 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
-/** The defaults are 67584 and 3000. */
+/** V8's default thresholds are 67584 and 3000. */
 const BY_BYTECODE = '--interrupt-budget=25000';
 const BY_CALLS = '--invocation-count-for-turbofan=600';
 /** By Node's major version, because V8 prints an error for a flag that it does not know. */

@@ -1,12 +1,12 @@
 /**
  * A stream connection over net.Socket, on the hot path of a server.
  *
- * Reads go directly into a buffer that all connections share (net.Socket's `onread`). This saves an allocation and a
- * pass through the readable stream per read: about a tenth less CPU per read than 'data' events, measured with
- * redis-benchmark against a server that replies +OK.
+ * Reads go directly into a buffer that all connections share (net.Socket's `onread`). This saves an allocation and a pass through the
+ * readable stream per read: about a tenth less CPU per read than 'data' events, measured with redis-benchmark against a server that replies
+ * +OK.
  *
- * An accepted connection writes to its file descriptor while nothing is buffered. That takes no request object and no
- * callback. The socket gets only the bytes that the kernel does not accept at once.
+ * An accepted connection writes to its file descriptor while nothing is buffered. That needs no request object and no callback. The socket
+ * gets only the bytes that the kernel does not accept immediately.
  */
 import { writeSync, writevSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
@@ -73,7 +73,7 @@ export function acceptConnection(
   return connection;
 }
 
-/** Takes the handle of an accepted socket, and destroys the socket. */
+/** Detaches the handle from an accepted socket, and destroys the socket. */
 export function takeHandle(accepted: Socket): StreamHandle {
   const internals = accepted as unknown as SocketInternals;
   const handle = internals._handle;
@@ -111,7 +111,7 @@ export function openConnection(
 }
 
 function socketOptions(onread: OnReadOpts): SocketOptions {
-  // With this value 'drain' is emitted whenever the kernel did not accept all bytes at once.
+  // With this value 'drain' is emitted whenever the kernel did not accept all bytes immediately.
   return { allowHalfOpen: true, noDelay: true, writableHighWaterMark: 1, onread };
 }
 
@@ -153,7 +153,7 @@ export class NodeConnection implements Connection {
       .on('close', () => this.handler.onClose(this.error));
     const { socket } = this;
     const destroy = socket._destroy;
-    // The descriptor may belong to another connection before `close` is emitted. To ask the socket at each write is slow.
+    // The descriptor may be reused by another connection before `close` is emitted, and querying the socket at each write is slow.
     socket._destroy = (error, callback) => {
       this.directDescriptor = -1;
       destroy.call(socket, error, callback);
@@ -167,14 +167,14 @@ export class NodeConnection implements Connection {
     try {
       this.socket.connect('path' in target ? { path: socketName(target.path) } : target);
     } catch (error) {
-      // An invalid port or source address is thrown. The owner gets the error in onClose.
+      // Node throws for an invalid port or source address. The owner gets the error in onClose.
       this.socket.destroy(error as Error);
     }
   }
 
   writeDirectlyWhenConnected(): void {
     this.socket.once('connect', () => {
-      // Bytes that the socket has kept must come first.
+      // Bytes that the socket has buffered must be sent before any direct write.
       if (this.socket.writableLength === 0) this.directDescriptor = this.descriptor;
     });
   }
@@ -249,7 +249,7 @@ export class NodeConnection implements Connection {
     }
   }
 
-  /** The socket gets the bytes next. If the connection is broken, the socket reports that to the owner. */
+  /** After a failed direct write the bytes go through the socket, which reports a broken connection to the owner. */
   private directWriteFailed(error: unknown): 0 {
     if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.directDescriptor = -1;
     return 0;

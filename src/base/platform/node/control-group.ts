@@ -26,7 +26,7 @@ export function controlGroupLimitBytes(read: Read = textOrNothing): number {
   return limitBytes;
 }
 
-/** The same for the CPU quota. */
+/** The lowest CPU quota of the process's cgroups and of those above them, in cores. */
 export function controlGroupQuotaCores(read: Read = textOrNothing): number {
   let cores = Infinity;
   for (const { directory, version } of groupsOf('cpu', read)) {
@@ -55,7 +55,7 @@ function* groupsOf(controller: string, read: Read): Iterable<{ directory: string
 /** Other systems have none of these files, and Linux has only some. */
 function textOrNothing(path: string): string {
   try {
-    // An exception costs many times as much as this question.
+    // Checks for existence first, because an exception costs many times as much.
     return existsSync(path) ? readFileSync(path, 'latin1') : '';
   } catch {
     return '';

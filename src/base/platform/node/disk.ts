@@ -183,7 +183,7 @@ export class NodeDisk implements Disk {
   statusSync(path: string): FileStatus | null {
     const status = statusOf(path);
     if (status === undefined) return null;
-    // A refused access is an exception, which is slow. Windows has no such bits.
+    // Checks the mode bits first, because a refused access is an exception, which is slow. Windows has no such bits.
     const mayBeExecutable = (status.mode & 0o111) !== 0 || process.platform === 'win32';
     return {
       isFile: status.isFile(),
@@ -263,7 +263,10 @@ function holdOpen(path: string): number | null {
   }
 }
 
-/** The counts are in fragments, which are smaller than `bsize` on some file systems. Older releases of Node do not tell their size. */
+/**
+ * The size of the blocks that statfs counts. They are fragments, which are smaller than `bsize` on some file systems. Older releases of
+ * Node do not report the fragment size.
+ */
 function blockBytesOf({ bsize, frsize = bsize }: StatsFs & { readonly frsize?: number }): number {
   return frsize > 0 ? frsize : bsize;
 }
@@ -286,7 +289,7 @@ function isAccessible(path: string, mode: number): boolean {
   }
 }
 
-/** A path through a file leads to nothing, but Node 20 throws there. */
+/** A path through a regular file does not exist, but Node 20 throws for it. */
 function statusOf(path: string): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false });

@@ -92,7 +92,7 @@ function isFake(timerFunction: { readonly name: string }): boolean {
 /** Vitest and node:test also replace the functions of `node:timers`, and may do so before this module is loaded. */
 export const eventLoop: EventLoop = Object.values(loaded).some(isFake) ? schedulerLoop : timersLoop;
 
-/** Calls back when the running code has returned, before any other event. It takes the place of `process.nextTick`. */
+/** Calls back when the running code has returned, before any other event. It replaces `process.nextTick`. */
 export function soon<Args extends unknown[]>(callback: (...args: Args) => void, ...args: Args): void {
   void Promise.resolve().then(() => callback(...args));
 }

@@ -9,7 +9,7 @@ import { mayGather, unwrittenOf } from './gathered-writes.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
-/** The exports of `node:fs` are a dictionary, which a bundle would search at each call. */
+/** Cached, because the exports of `node:fs` are a dictionary, which a bundle would search at each call. */
 const writeNow = writeSync;
 
 const NOTHING = Buffer.alloc(0);
@@ -18,7 +18,7 @@ const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
 /** The errors for a descriptor that lacks the right to change existing bytes. */
 const NO_WRITE_ACCESS = ['EPERM', 'EACCES', 'EBADF'];
 
-/** The most buffers in one call of the system. */
+/** The maximum number of buffers in one system call. */
 const MOST_GATHERED = 256;
 
 interface Write {
@@ -31,7 +31,7 @@ export class NodeFileHandle implements FileHandle {
   private busy = false;
   /** The writes of the last waiting operation, which further ones may join. */
   private gathered: Write[] | null = null;
-  /** While {@link syncAside} runs: the operation that waits for it, if there is one. */
+  /** While {@link syncConcurrently} runs: the operation that waits for it, if there is one. */
   private aside: { next: (() => void) | null } | null = null;
   private position = 0;
   /** With O_APPEND the kernel chooses the position. */
@@ -46,7 +46,8 @@ export class NodeFileHandle implements FileHandle {
   }
 
   write(bytes: Buffer, callback: Done): void {
-    // Each operation takes a turn of the event loop, so single writes would never catch up with an owner that writes in each turn.
+    // Writes are gathered, because each operation takes a turn of the event loop, so single writes would never catch up with an owner that
+    // writes in each turn.
     if (this.gathered !== null && this.gathered.length < MOST_GATHERED)
       return void this.gathered.push({ bytes, callback });
     const writes = [{ bytes, callback }];
@@ -96,7 +97,7 @@ export class NodeFileHandle implements FileHandle {
   sync(callback: Done): void {
     this.enqueueAfterSync(() =>
       fdatasync(this.descriptor, (error) => {
-        // Replies wait for this event, so its turn may end with it, as with a short read.
+        // Replies are waiting for this sync, so the turn may end right after its callback, as after a short read.
         turnEnds.beginRead(0);
         try {
           this.finish(() => callback(error));

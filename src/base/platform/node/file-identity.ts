@@ -1,10 +1,10 @@
-/** Tells a file from its copies, and one life of the kernel's cache from the next. */
+/** Identifies a file as distinct from its copies, and detects when the kernel's page cache was lost. */
 import { fstatSync, readFileSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
 import { basename } from 'node:path';
 import type { FileIdentity } from '../platform.js';
 import { isSystemError } from '../system-errors.js';
 
-/** These file systems have a folder in /sys/fs that is made anew at each mount. */
+/** These file systems have a directory in /sys/fs that is recreated at each mount. */
 const FILE_SYSTEMS = ['ext4', 'xfs', 'f2fs'];
 
 let hasCreationTimes: boolean | undefined;
@@ -18,15 +18,17 @@ export function idOfOpenFile(descriptor: number): string {
   return idOf(fstatSync(descriptor, { bigint: true }));
 }
 
-/** Inode numbers are reused at once, and device numbers change between boots. */
+/**
+ * The id includes the creation time, because inode numbers are reused immediately. It omits the device number, which changes between boots.
+ */
 function idOf({ ino, birthtimeNs }: BigIntStats): string {
   hasCreationTimes ??= tellsCreationTimes();
   return hasCreationTimes ? `${ino}:${birthtimeNs}` : String(ino);
 }
 
 /**
- * Windows gives a file the time of creation of the one that it replaces. Where Linux lacks statx(2), or a container forbids it, Node
- * reports the last change instead. That shows at /proc, which has no time of creation.
+ * Whether creation times are reliable. Windows gives a file the creation time of the one that it replaces. Where Linux lacks statx(2), or a
+ * container forbids it, Node reports the last change instead. This is detected on /proc, which has no creation time.
  */
 function tellsCreationTimes(): boolean {
   if (process.platform !== 'linux') return process.platform !== 'win32';
@@ -34,7 +36,7 @@ function tellsCreationTimes(): boolean {
   return status === null || status.birthtimeNs !== status.ctimeNs;
 }
 
-/** The id of the mount is of no use, because each new container has another one. */
+/** The mount id is useless for this, because each new container has a different one. */
 function cacheIdOf({ dev }: BigIntStats): string | null {
   const boot = textOf('/proc/sys/kernel/random/boot_id');
   if (boot === null) return null;

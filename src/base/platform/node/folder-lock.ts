@@ -1,10 +1,10 @@
 /**
- * Locks a folder or a file until this process ends. The kernel holds the lock, so it works between containers, no crash leaves it behind, and
- * a copy of the folder does not have it.
+ * Locks a directory or a file until this process exits. The kernel holds the lock, so it works between containers, no crash leaves it
+ * behind, and a copy of the directory does not have it.
  *
  * Node has no flock(2). On Linux the program `flock` locks a descriptor of this process, and the lock outlives that program. macOS and
- * Windows lock a file when it is opened. Without these a socket is the lock. It is only the second choice, because some programs
- * cannot copy a folder with a socket, and because it does not reach other machines.
+ * Windows lock a file when it is opened. Without these a socket is the lock. It is only the second choice, because some programs cannot
+ * copy a directory with a socket, and because it does not reach other machines.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
@@ -23,7 +23,10 @@ const EXCLUSIVE_OPEN: Partial<Record<NodeJS.Platform, number>> = {
   win32: 0x1000_0000,
 };
 
-/** @param path a file in the folder. Only a file's lock reaches other machines on NFS, and only the folder's works on a full disk. */
+/**
+ * @param path a file in the directory. Both are locked, because only a file's lock reaches other machines on NFS, and only the directory's
+ * works on a full disk.
+ */
 export function lockFolder(path: string): LockOutcome {
   const ofFolder = process.platform === 'win32' ? 'unsupported' : lock(dirname(path), O_RDONLY);
   if (ofFolder === 'taken') return 'taken';
@@ -68,6 +71,6 @@ function lock(path: string, flags: number): number | Exclude<LockOutcome, 'locke
   });
   if (status === 0) return descriptor;
   closeSync(descriptor);
-  // BusyBox ends with 1 for other errors too, but then it names them.
+  // BusyBox exits with 1 for other errors too, but then prints a message.
   return status === 1 && stderr.length === 0 ? 'taken' : 'unsupported';
 }

@@ -1,4 +1,4 @@
-/** The limits of `writev`, and the rest that it leaves. */
+/** The limits of `writev`, and the buffers that remain after a partial write. */
 
 /** Node counts the written bytes in 31 bits. */
 const MAX_GATHERED_BYTES = 1024 * 1024 * 1024;

@@ -6,7 +6,7 @@ import type { Duplex } from 'node:stream';
 import type { HttpHandler, HttpListener, HttpOptions } from '../http.js';
 import type { TlsServerSettings } from '../tls.js';
 
-/** A client that lets so much of an endless body wait is disconnected. */
+/** A client with more than this much of a streaming body unread is disconnected. */
 const MOST_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /** Rejects with the system's error if the address cannot be bound. */

@@ -1,4 +1,4 @@
-/** The platform of a real process. Only this folder uses Node's modules for the machine. */
+/** The platform of a real process. Only this directory uses Node's modules for the machine. */
 import type { Platform } from '../platform.js';
 import { NodeClock } from './clock.js';
 import { NodeDisk } from './disk.js';

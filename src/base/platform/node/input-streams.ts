@@ -11,7 +11,7 @@ import { PRIVATE_FILE_MODE, type Spool } from '../storage.js';
 const BLOCK_BYTES = 256 * 1024;
 const GZIP_MAGIC = 0x1f8b;
 
-/** The temporary file has no name, so it goes with this process, however that ends. */
+/** Copies a pipe into a temporary file. The file has no name, so it disappears with this process, however the process exits. */
 export async function spool(path: string): Promise<Spool> {
   const temporary = join(tmpdir(), `vedette-input-${randomUUID()}`);
   const file = await open(temporary, 'wx+', PRIVATE_FILE_MODE);

@@ -10,7 +10,7 @@ import { blockingSleep } from './blocking-sleep.js';
 
 const STDOUT = 1;
 const STDERR = 2;
-/** The longest time that a full pipe may block the server per line. */
+/** The maximum time that a full pipe may block the server per line. */
 const FULL_PIPE_TIMEOUT_MS = 100;
 
 class StandardStreamSink implements LogSink {
@@ -24,7 +24,7 @@ class StandardStreamSink implements LogSink {
       try {
         written += writeSync(this.descriptor, bytes, written);
       } catch (error) {
-        // Another process that shares the terminal or pipe may have made it non-blocking.
+        // EAGAIN is retried, because another process that shares the terminal or pipe may have made it non-blocking.
         if ((error as NodeJS.ErrnoException).code !== 'EAGAIN' || remainingMs === 0) return;
         remainingMs--;
         blockingSleep(1);

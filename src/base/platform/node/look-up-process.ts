@@ -1,7 +1,7 @@
 /**
- * A child process that looks up host names with getaddrinfo. Requests and answers are lines of JSON.
+ * A child process that looks up host names with getaddrinfo. Requests and responses are lines of JSON.
  *
- * It keeps no parent alive, and it ends when its input ends, which happens however the parent ends.
+ * It keeps no parent alive, and it exits when its input ends, which happens however the parent exits.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
@@ -55,8 +55,8 @@ export class LookUpProcess {
   private unread = '';
 
   /**
-   * @param capacity how many look-ups can run at a time
-   * @throws the system's error, if it refuses a new process at once
+   * @param capacity how many lookups can run concurrently
+   * @throws the system's error, if it refuses a new process immediately
    */
   constructor(
     readonly capacity: number,
@@ -64,8 +64,8 @@ export class LookUpProcess {
   ) {
     this.child = spawn(process.execPath, ['--input-type=commonjs', '--v8-pool-size=1', '-e', PROGRAM], {
       cwd: parse(process.execPath).root,
-      // libuv gives look-ups half of its threads. The parent's options could load agents or open a debugger's port, and
-      // further authorities would slow its start.
+      // libuv gives lookups half of its threads. The parent's options could load agents or open a debugger's port, and extra CAs would slow
+      // the child's start.
       env: {
         ...process.env,
         UV_THREADPOOL_SIZE: String(2 * capacity),
@@ -98,7 +98,7 @@ export class LookUpProcess {
     this.child.stdin?.write(`${JSON.stringify([id, request.name])}\n`);
   }
 
-  /** Kills the process. Its look-ups fail. */
+  /** Kills the process. Its lookups fail. */
   kill(): void {
     if (this.state === 'starting') this.state = 'running';
     this.end();
@@ -137,7 +137,7 @@ export class LookUpProcess {
   }
 }
 
-/** An error as Node's own look-up makes it. */
+/** An error as Node's own lookup makes it. */
 function lookUpError(code: string, hostname: string): NodeJS.ErrnoException {
   const error = new Error(`getaddrinfo ${code} ${hostname}`);
   return Object.assign(error, { code, syscall: 'getaddrinfo', hostname });

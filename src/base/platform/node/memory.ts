@@ -13,9 +13,9 @@ const LIMIT_VALID_MS = 5000;
 const COLLECTION_TRIGGER_BYTES = 65 * 1024 * 1024;
 
 export class NodeMemory implements MemoryReadings {
-  /** Read once, because the server asks ten times a second and the system calculates a whole table for it. */
+  /** Read once, because the server needs it ten times a second and the system computes a whole table for it. */
   private readonly machine = totalmem();
-  /** V8 sets it when the process starts. */
+  /** V8 fixes the heap limit when the process starts. */
   private readonly heapLimit = getHeapStatistics().heap_size_limit;
   private limit = 0;
   private limitReadAtMs = -Infinity;
@@ -33,7 +33,10 @@ export class NodeMemory implements MemoryReadings {
     return this.heapLimit;
   }
 
-  /** Node's own call would stop the process meanwhile. The buffer takes no memory, because nobody writes to it. */
+  /**
+   * Triggers an incremental collection by allocating a large buffer, because Node's own call would block the process. The buffer takes no
+   * memory, because nobody writes to it.
+   */
   requestCollection(): void {
     Buffer.allocUnsafeSlow(COLLECTION_TRIGGER_BYTES);
   }

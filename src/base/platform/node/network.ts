@@ -34,7 +34,7 @@ import { openTlsConnection } from './tls/open.js';
 /** Redis's `tcp-backlog` default. */
 const DEFAULT_BACKLOG = 511;
 
-/** All platforms of this process share the child processes for look-ups. */
+/** All platforms of this process share the child processes for lookups. */
 const systemLookUps = new SystemLookUps();
 
 type ReadyCallback = (error: NodeJS.ErrnoException | null, listener: Listener | null) => void;
@@ -119,7 +119,7 @@ export class NodeNetwork implements Network {
         server.listen({ host: address.host, port: address.port, backlog, ipv6Only });
       }
     } catch (error) {
-      // Invalid arguments are thrown. The caller gets these errors through the callback, like all others.
+      // Node throws for invalid arguments. The caller gets these errors through the callback, like all others.
       soon(onReady, error as NodeJS.ErrnoException, null);
     }
   }

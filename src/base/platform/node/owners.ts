@@ -2,7 +2,10 @@
 import { chown, stat } from 'node:fs/promises';
 import { unless } from '../system-errors.js';
 
-/** A file that root writes must not lock the folder's owner out. Some file systems have no owners, or do not trust root. */
+/**
+ * Gives a file to the owner of its directory, whom a file written by root must not lock out. Some file systems have no owners, or do not
+ * trust root.
+ */
 export async function giveToOwnerOf(folder: string, path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const { uid, gid } = await stat(folder);

@@ -27,7 +27,7 @@ import { ThreadWatchdog } from './watchdog.js';
 type ExitCallback = (error: Error | null, exit: ChildExit) => void;
 
 const NOT_STARTED: ChildExit = { code: null, signal: null };
-/** The descriptor to which a child writes its announcement. */
+/** The descriptor to which a child writes its process id (see `ChildOptions.announcedTo`). */
 const ANNOUNCEMENTS = 3;
 
 export class NodeProcesses implements Processes {
@@ -123,7 +123,7 @@ class StartedProcess implements ChildProcess {
     const { child, options } = this;
     const hasGroup =
       options.signalsGroup === true && options.detached === true && process.platform !== 'win32';
-    // After the child's end its id may belong to another process.
+    // After the child has exited, its id may belong to another process.
     if (hasGroup && child.exitCode === null && child.signalCode === null) process.kill(-this.pid, signal);
     else child.kill(signal);
   }
@@ -176,7 +176,7 @@ function listenForExit(child: NodeChild, options: ChildOptions, onExit: ExitCall
     child.stdout?.setEncoding('utf8').on('data', (text: string) => onOutput('stdout', text));
     child.stderr?.setEncoding('utf8').on('data', (text: string) => onOutput('stderr', text));
   }
-  // A child that no longer reads its input reports this with its exit.
+  // A write error is ignored, because a child that no longer reads its input reports that with its exit.
   child.stdin?.on('error', () => undefined);
   let started = false;
   child.once('spawn', () => (started = true));
@@ -184,8 +184,8 @@ function listenForExit(child: NodeChild, options: ChildOptions, onExit: ExitCall
     // An error after the start is a signal that could not be sent. The exit follows later.
     if (!started) onExit(error, NOT_STARTED);
   });
-  // With `onOutput` the exit is reported after the last output. Without it the exit is reported at once, because a
-  // grandchild may keep the pipes open.
+  // With `onOutput` the exit is reported after the last output. Without it the exit is reported immediately, because a grandchild may keep
+  // the pipes open.
   child.once(
     onOutput === undefined ? 'exit' : 'close',
     (code: number | null, signal: NodeJS.Signals | null) => {

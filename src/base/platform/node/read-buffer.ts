@@ -1,9 +1,9 @@
 /** The buffer that connections read into. */
 
-/** The most that libuv reads in one call. */
+/** The maximum that libuv reads in one call. */
 const READ_BUFFER_BYTES = 64 * 1024;
 const LARGE_READ_BUFFER_BYTES = 512 * 1024;
-/** Views below this length are kept. Making one would be a noticeable part of the cost of a short request. */
+/** Views below this length are cached, because creating one would be a noticeable part of the cost of a short request. */
 const KEPT_VIEW_BYTES = 2048;
 
 export class ReadBuffer {

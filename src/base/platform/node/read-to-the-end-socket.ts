@@ -1,9 +1,8 @@
 /**
- * Makes a socket read everything that the peer has sent before a failed write ends the connection.
+ * Makes a socket read everything that the peer has sent before a failed write closes the connection.
  *
- * A server that refuses a client sends the reason and closes the connection. If the client writes at that moment, the
- * write fails and net.Socket destroys itself at once. The reason would then be lost, although the system has received
- * it.
+ * A server that refuses a client sends the reason and closes the connection. If the client writes at that time, the write fails and
+ * net.Socket destroys itself immediately. The reason would then be lost, although the system has received it.
  */
 import type { Socket } from 'node:net';
 

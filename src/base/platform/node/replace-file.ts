@@ -90,7 +90,7 @@ export function replaceFileSync(
   syncDirectorySync(dirname(path));
 }
 
-/** Only the last steps, for a temporary file that is already written. */
+/** Runs only the last steps of a replacement, for a temporary file that is already written. */
 export function publishFileSync(temporaryPath: string, path: string): void {
   // Opened for writing, because some systems refuse to sync a descriptor for reading.
   const descriptor = openSync(temporaryPath, 'r+');

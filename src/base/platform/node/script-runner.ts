@@ -1,11 +1,11 @@
 /**
- * Detects that the package manager which runs this process as a script has ended.
+ * Detects the exit of the package manager that runs this process as a script.
  *
- * `npm start` consists of three processes: npm, a shell, and the program. A signal to npm ends npm and sometimes the
- * shell, and the program does not get it. So the program checks regularly whether both processes still exist.
+ * `npm start` consists of three processes: npm, a shell, and the program. A signal to npm terminates npm and sometimes the shell, but the
+ * program does not get it. So the program checks regularly whether both processes still exist.
  *
- * This only applies to a script that waits for its program. A script that starts its program in the background ends at
- * once, and the program has to continue.
+ * This only applies to a script that waits for its program. A script that starts its program in the background exits immediately, and the
+ * program has to continue.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /**
- * A lock that needs only Node. Each process listens on a socket of its own in the folder, and then tries the sockets of the
- * others. So of two processes the later one always finds the earlier one. The kernel closes a socket when its process ends,
- * and a copy of its file leads to no process. It works between containers, but not between machines.
+ * A lock that needs only Node. Each process listens on its own socket in the directory, and then probes the sockets of the others. So of
+ * two processes the later one always finds the earlier one. The kernel closes a socket when its process exits, and a copy of its file leads
+ * to no process. It works between containers, but not between machines.
  */
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -12,9 +12,12 @@ import { isSystemError } from '../system-errors.js';
 
 /** The lowest limit of all systems for the path of a socket. */
 const MOST_PATH_BYTES = 103;
-/** The rights of the folder decide who may try the socket. */
+/** The socket is open to everyone, because the directory's permissions decide who may probe it. */
 const SOCKET_MODE = 0o666;
-/** Prints the sockets that nobody listens on. It is a process, because Node cannot connect synchronously. With `-e` its modules are globals. */
+/**
+ * A script that prints the sockets on which nobody listens. It runs as a child process, because Node cannot connect synchronously. With
+ * `-e` Node's modules are globals.
+ */
 const PROBE = `for (const name of process.argv.slice(1)) {
   const link = net.connect({ path: name }, () => link.destroy());
   link.on('error', ({ code }) => ['ECONNREFUSED', 'ENOENT'].includes(code) && console.log(name));
@@ -25,12 +28,12 @@ export interface OwnSocket {
   release(): void;
 }
 
-/** Listens beside a lock file until this process ends. Returns null if the folder takes no socket. */
+/** Listens on a socket next to a lock file until this process exits. Returns null if the directory does not support sockets. */
 export function listenBeside(lockPath: string): OwnSocket | null {
   const folder = dirname(lockPath);
   const name = `${basename(lockPath)}.${randomBytes(6).toString('hex')}`;
   const [path, earlyName] = [join(folder, name), `.${name}`];
-  // A failure shows in `listening`. A visitor that cannot be accepted has seen the lock all the same.
+  // Errors are ignored: a failure to listen shows in `listening`, and a peer that cannot be accepted has still seen the lock.
   const server = createServer((visitor) => visitor.destroy()).on('error', () => undefined);
   let descriptor: number | null = null;
   try {
@@ -42,7 +45,7 @@ export function listenBeside(lockPath: string): OwnSocket | null {
     });
     if (!server.listening) return null;
     chmodSync(early, SOCKET_MODE);
-    // Between bind and listen a socket looks dead, so it gets its name only now.
+    // Between bind and listen a socket looks dead, so it gets its final name only now.
     renameSync(early, path);
   } catch (error) {
     if (!isSystemError(error)) throw error;
@@ -79,7 +82,7 @@ export function hasOtherListener(lockPath: string, own: OwnSocket | null): boole
   return dead.length < names.length;
 }
 
-/** Returns no sockets if the folder cannot be read. The code that uses the folder next reports that error. */
+/** Returns no sockets if the directory cannot be read. The next code that uses the directory reports that error. */
 function socketsIn(folder: string): string[] {
   try {
     return readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>

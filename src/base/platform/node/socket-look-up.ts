@@ -1,4 +1,4 @@
-/** Lets one outgoing socket get its addresses from {@link HostNames}. The socket keeps the name, which TLS checks. */
+/** Lets one outgoing socket get its addresses from {@link DnsCache}. The socket keeps the host name, which TLS checks. */
 import type { LookupFunction, Socket } from 'node:net';
 import { movedError, type HostNames } from '../host-names.js';
 import { addressFamily } from '../numeric-address.js';
@@ -26,13 +26,13 @@ export class SocketLookUp {
         else callback(null, first.address, first.family);
       },
       () => {
-        // Nothing may answer at the old address, and the attempt would then take minutes.
+        // Aborts the attempt, because nothing may respond at the old address, and a timeout would take minutes.
         if (this.socket?.connecting === true) this.socket.destroy(movedError(name));
       },
     );
   };
 
-  /** Names the socket, whose end stops the wait for its address. */
+  /** Attaches the socket. Its close cancels the wait for its address. */
   attach(socket: Socket): Socket {
     this.socket = socket;
     return socket.once('close', () => this.resolution?.cancel());

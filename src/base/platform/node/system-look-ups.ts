@@ -1,8 +1,8 @@
 /**
- * Looks up host names by the system's rules (/etc/hosts, search domains, nsswitch), so that no look-up waits for another.
+ * Looks up host names by the system's rules (/etc/hosts, search domains, nsswitch), so that no lookup waits for another.
  *
- * getaddrinfo blocks a thread and cannot be cancelled. In this process it would take one of the two threads that libuv gives
- * to look-ups, and an exit would wait for it. So it runs in child processes. Another one starts when all threads are busy.
+ * getaddrinfo blocks a thread and cannot be cancelled. In this process it would take one of the two threads that libuv gives to lookups,
+ * and an exit would wait for it. So it runs in child processes. Another one starts when all threads are busy.
  */
 import dns from 'node:dns';
 import { basename } from 'node:path';
@@ -15,7 +15,7 @@ import { NodeTimers } from './timers.js';
 
 /** The capacities of the first process, the second one, and so on. libuv has at most 1024 threads. */
 const CAPACITIES = [32, 128, 512, 512, 512];
-/** A process without work ends after this time. */
+/** An idle child process is stopped after this time. */
 const IDLE_MS = 60_000;
 /** After a process could not start, the next one is tried after this time. */
 const START_RETRY_MS = 60_000;
@@ -28,7 +28,7 @@ export class SystemLookUps {
   private mayStart = /^node(js)?[-\d.]*(\.exe)?$/i.test(basename(process.execPath));
 
   readonly lookUp: LookUp = (name, callback) => {
-    // The system answers `localhost` without a name server.
+    // The system resolves `localhost` without a name server.
     const child = name === 'localhost' ? null : this.processWithRoom();
     if (child === null) lookUpHere({ name, callback });
     else child.lookUp({ name, callback: inNodesOrder(callback) });
@@ -38,7 +38,7 @@ export class SystemLookUps {
     for (const child of this.processes.keys()) if (child.hasRoom) return child;
     if (!this.mayStart) return null;
     const capacity = CAPACITIES[Math.min(this.processes.size, CAPACITIES.length - 1)];
-    // The oldest process has the look-ups that have hung for longest.
+    // The oldest process has the lookups that have hung for longest.
     if (this.processes.size === CAPACITIES.length) [...this.processes.keys()][0].kill();
     return this.start(capacity);
   }
@@ -85,12 +85,12 @@ function lookUpHere({ name, callback }: Request): void {
       callback(error, error === null ? found.map(({ address }) => address) : []),
     );
   } catch (error) {
-    // An invalid name is thrown.
+    // Node throws for an invalid name.
     soon(callback, error as Error, []);
   }
 }
 
-/** Applies `--dns-result-order` of this process. Node 20.0 cannot tell it. */
+/** Applies this process's `--dns-result-order`. Node 20.0 does not expose that setting. */
 function inNodesOrder(callback: AddressesCallback): AddressesCallback {
   const order: string = 'getDefaultResultOrder' in dns ? dns.getDefaultResultOrder() : 'verbatim';
   if (order === 'verbatim') return callback;

@@ -11,7 +11,7 @@ const STDERR = 2;
 
 type LossListener = (error: NodeJS.ErrnoException) => void;
 
-/** @param onOutputLost called when standard output takes no bytes, because its reader has closed it or its disk is full */
+/** @param onOutputLost called when standard output accepts no more bytes, because its reader has closed it or its disk is full */
 export function createNodeTerminal(onOutputLost: LossListener = () => undefined): Terminal {
   return new NodeTerminal(onOutputLost);
 }

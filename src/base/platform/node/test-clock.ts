@@ -10,8 +10,8 @@ import { uptimeMs } from './event-loop.js';
 let machineDate: DateConstructor | null = null;
 
 /**
- * Calls `now` of a test's `Date`. Jest 30 takes a fake `Date` apart when a test file has ended, and the server may run on. Jest
- * deletes the properties, or replaces them by getters that warn. So this calls no getter, and returns undefined then.
+ * Calls `now` of a test's `Date`. Jest 30 dismantles a fake `Date` when a test file has ended, while the server may keep running: it
+ * deletes the properties, or replaces them with getters that warn. So this calls no getter, and returns undefined in that case.
  */
 function nowOf(date: object | undefined): unknown {
   for (let owner = date ?? null; owner !== null; owner = Reflect.getPrototypeOf(owner)) {

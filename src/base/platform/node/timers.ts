@@ -8,7 +8,7 @@ import { turnEnds } from './turn-ends.js';
 
 /** Node turns longer delays into 1 ms, so longer waits consist of several steps. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
-/** From this delay on a further millisecond is cheaper than waking up too early, and then again. */
+/** Delays of at least this length get an extra millisecond, which is cheaper than waking up too early and then again. */
 const LONG_DELAY_MS = 500;
 
 class OneShotTimer implements Timer {

@@ -1,17 +1,17 @@
 /**
- * Ends the turns of Node's event loop.
+ * Runs the end-of-turn callbacks of Node's event loop.
  *
- * Output waits for the end of the turn, so that the replies to many reads share their writes. But most servers are far from
- * saturated, and have one read in each turn. There the second call from Node into JavaScript gains nothing, and costs a tenth of
- * a request. Node does not tell whether further reads are ready. So a turn that has had only one lets the next few end with their
- * read, and then one is observed again.
+ * Output waits for the end of the turn, so that the replies to many reads share their writes. But most servers are far from saturated, and
+ * have one read in each turn. There the second call from Node into JavaScript gains nothing, and costs a tenth of a request. Node does not
+ * report whether more reads are ready. So after a turn with only one read, the next few turns end early, right after their read. Then
+ * another turn is observed.
  */
 import type { TurnEnd } from '../platform.js';
 import { eventLoop } from './event-loop.js';
 
-/** A sudden burst gets at most so many separate writes. */
+/** The maximum number of early ends in a row. A sudden burst gets at most this many separate writes. */
 const MOST_EARLY_ENDS = 31;
-/** More of a longer input is probably ready. */
+/** After a read longer than this, more input is probably ready. */
 const SHORT_READ_BYTES = 4096;
 
 export class TurnEnds {
@@ -20,10 +20,10 @@ export class TurnEnds {
   private left = 0;
   private mayEndWithRead = false;
   private early: TurnEnd | null = null;
-  /** The callbacks of the observed turn that have not run, and its reads after the first. */
+  /** The callbacks of the observed turn that have not run yet, and the number of its reads after the first. */
   private waiting = 0;
   private furtherReads = 0;
-  /** Another callback may still be waiting, and no early one may pass it. */
+  /** Whether another callback may still be waiting, which no early callback may overtake. */
   private hasOtherWork = false;
 
   constructor(private readonly immediate: (callback: () => void) => void) {}
@@ -53,7 +53,7 @@ export class TurnEnds {
     early(true);
   }
 
-  /** This turn does not end with its read. */
+  /** Prevents the current turn from ending early. */
   endLate(): void {
     const { early } = this;
     this.early = null;
@@ -74,7 +74,7 @@ export class TurnEnds {
     });
   }
 
-  /** Two reads also meet by chance, so they only halve the allowance. */
+  /** Updates the allowance of early ends. Two reads can share a turn by chance, so they only halve it. */
   private judge(): void {
     const { allowed, furtherReads } = this;
     if (furtherReads === 0) this.allowed = Math.min(2 * allowed + 1, MOST_EARLY_ENDS);

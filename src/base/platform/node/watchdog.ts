@@ -1,4 +1,4 @@
-/** A second thread that looks at the work of the main thread through shared memory. */
+/** A second thread that monitors the work of the main thread through shared memory. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import type { Watchdog, WatchdogOptions } from '../platform.js';
@@ -7,10 +7,13 @@ const TEXT_BYTES = 160;
 const LOOKS_PER_PERIOD = 5;
 const FIRST_PULSE_LOOK = 2;
 const IDLE = 0;
-/** The numbers of the pieces of work stay small integers for V8. */
+/** The serial numbers of the pieces of work wrap here, to stay small integers for V8. */
 const MOST_NUMBERS = 2 ** 30 - 1;
 
-/** It counts its own looks instead of time, because a process that was frozen has not been working. */
+/**
+ * The source of the watchdog thread. It counts its own checks instead of elapsed time, because a process that was frozen has not been
+ * working.
+ */
 const THREAD = `
 Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { parentPort, workerData }]) => {
   const { path, pulsePath, lookMs, state } = workerData;
@@ -49,7 +52,7 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
 `;
 
 export class ThreadWatchdog implements Watchdog {
-  /** The number of the present work, the lengths of its two texts, the number of the work without a description, and the two digests. */
+  /** The number of the current work, the lengths of its two texts, the number of the work without a description, and the two digests. */
   private readonly state = new Int32Array(new SharedArrayBuffer(6 * Int32Array.BYTES_PER_ELEMENT));
   private readonly texts = Buffer.from(new SharedArrayBuffer(2 * TEXT_BYTES));
   private readonly thread: Worker;

@@ -37,7 +37,7 @@ export function instantiate(base64: string, memoryBytes: number, host: object): 
   }
 }
 
-/** V8 reserves 10 GB of addresses for each memory. Under `ulimit -v` the data would lack them. */
+/** V8 reserves 10 GB of address space for each WebAssembly memory. Under `ulimit -v` that space would be missing for the data. */
 function isAddressSpaceLimited(): boolean {
   try {
     return /^Max address space +\d/m.test(readFileSync('/proc/self/limits', 'latin1'));

@@ -4,7 +4,7 @@
  * exactly.
  */
 
-/** At one moment, the end of a process's turn comes after all events of that turn. */
+/** At the same virtual time, the end of a process's turn comes after all events of that turn. */
 export const enum Phase {
   Event,
   EndOfTurn,
@@ -15,7 +15,7 @@ export interface ScheduledEvent<Owner> {
   /** The time at which the event was first due. It may happen later if its process is busy. */
   readonly dueMs: number;
   readonly phase: Phase;
-  /** Null until it is needed, because most events are alone at their moment. */
+  /** Null until it is needed, because most events do not share their time with another. */
   tieBreak: number | null;
   readonly sequence: number;
   /** The process whose code runs. Null for actions of the network, a disk or a kernel. */

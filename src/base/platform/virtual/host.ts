@@ -7,7 +7,7 @@ const FIRST_EPHEMERAL_PORT = 32_768;
 const LAST_EPHEMERAL_PORT = 60_999;
 
 export class VirtualHost {
-  /** The quota that its processes read. It throttles nothing by itself. */
+  /** The CPU quota that the host's processes read. It throttles nothing by itself. */
   cpuQuotaCores = Infinity;
   readonly disk: FileSystem;
   /** The processes that are alive. */

@@ -1,4 +1,4 @@
-/** The Processes interface of a virtual process. The programs that it starts are played by the test. */
+/** The Processes interface of a virtual process. The programs that it starts are simulated by the test. */
 import type {
   ChildExit,
   ChildOptions,

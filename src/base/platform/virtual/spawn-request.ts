@@ -1,4 +1,4 @@
-/** A program that a virtual process has started. The test or the simulator plays the program. */
+/** A program that a virtual process has started. The test or the simulator acts as that program. */
 import type { ChildExit, ChildOptions, ChildProcess } from '../platform.js';
 import type { VirtualProcess } from './virtual-process.js';
 

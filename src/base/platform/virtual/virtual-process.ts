@@ -85,7 +85,7 @@ export class VirtualProcess implements Platform, DiskOwner {
   readonly knobs: Knobs;
   /** The real implementation, because it depends only on its input. */
   readonly hash: Hashing = new NodeHashing();
-  /** For the same reason. Connections here know no TLS. */
+  /** Also the real implementation, because it depends only on its input. Virtual connections do not use TLS. */
   readonly tls: TlsChecks = new NodeTlsChecks();
 
   /** Lines written to standard output and standard error, without newlines. */
@@ -93,7 +93,7 @@ export class VirtualProcess implements Platform, DiskOwner {
   /** The difference of its wall clock to the world's time. Changing it makes the clock jump. */
   wallClockOffsetMs: number;
   readonly clockRate: number;
-  /** The sum of {@link compute}. */
+  /** The total time passed to {@link compute}. */
   cpuMs = 0;
   /** The values of its memory readings. */
   readonly memoryFigures: MemoryFigures;
@@ -218,14 +218,14 @@ export class VirtualProcess implements Platform, DiskOwner {
     else this.post(() => this.receive(signal));
   }
 
-  /** For the parts of the world: runs code of this process as soon as possible. */
+  /** For the components of the virtual world: runs code of this process as soon as possible. */
   post(run: () => void, delayMs = 0, phase = Phase.Event): ProcessEvent {
     return this.world.scheduleAt(this.nowMs + delayMs, this, run, phase);
   }
 
   /**
-   * For the network: as {@link post}, for the last action of an event. If the code would be the next event anyway, it
-   * runs at once, which gives the same result with one event less.
+   * For the network: as {@link post}, for the last action of an event. If the code would be the next event anyway, it runs immediately,
+   * which gives the same result with one event less.
    */
   postLast(run: () => void): void {
     const isFree = this.isAlive && !this.paused && this.world.nowMs >= this.busyUntilMs;

@@ -11,7 +11,7 @@ interface Work {
   readonly description: string | null;
   readonly beganMs: number;
   digests: string;
-  /** A busy process is ahead of the world, so the end is known before the checks happen. */
+  /** The end of the work. A busy process is ahead of the world's time, so the end is known before the checks happen. */
   endMs: number;
 }
 
@@ -55,7 +55,7 @@ export class VirtualWatchdog implements Watchdog {
     this.leave();
   }
 
-  /** Schedules the pulses of the work without a description up to now. */
+  /** Schedules the heartbeats, up to now, of the work that has no description. */
   private settlePulses(): void {
     const beganMs = this.pulsingSinceMs;
     this.pulsingSinceMs = this.owner.nowMs;

@@ -114,8 +114,8 @@ export class VirtualWorld {
   }
 
   /**
-   * Moves the name and the disk of a host that has no power to a new host with a new address. Nothing answers at the
-   * former address any more, unless another host takes it.
+   * Moves the name and the disk of a host that has no power to a new host with a new address. Nothing responds at the former address any
+   * more, unless another host takes it.
    * @param address that of another host without power; absent: an unused one
    */
   changeAddress(name: string, address?: string): void {
@@ -206,8 +206,8 @@ export class VirtualWorld {
   }
 
   /**
-   * For the parts of the world: schedules an event at that time, or now if the time has passed. An event with an owner
-   * is that process's code, and waits while the process is paused or busy. An event without one always runs.
+   * For the components of the virtual world: schedules an event at that time, or now if the time has passed. An event with an owner is that
+   * process's code, and waits while the process is paused or busy. An event without one always runs.
    */
   scheduleAt(atMs: number, owner: VirtualProcess | null, run: () => void, phase = Phase.Event): ProcessEvent {
     const timeMs = Math.max(this.currentMs, atMs);

@@ -7,7 +7,7 @@ const SLACK_BYTES = KIB;
 
 /** The longest string that is compressed or expanded, and the longest listpack that is read. */
 export const LONGEST_STRING = 66 * KIB;
-/** The most bytes that are copied in for one call. */
+/** The maximum number of bytes that are copied in for one call. */
 export const STAGE_BYTES = 160 * KIB;
 export const WINDOW_BYTES = 384 * KIB;
 
@@ -24,7 +24,7 @@ export const WINDOW = STAGE + STAGE_BYTES + SLACK_BYTES;
 export const EXPANDED = WINDOW + WINDOW_BYTES + SLACK_BYTES;
 /** Eight bytes for each element of a listpack, which has at least two. */
 export const ELEMENTS = EXPANDED + LONGEST_STRING + SLACK_BYTES;
-/** A packed form. No element grows to more than five times its size. */
+/** The area for a value in packed form. No element grows to more than five times its size. */
 export const PACKED = ELEMENTS + 4 * LONGEST_STRING + SLACK_BYTES;
 
 /** A listpack that is being written. No element grows to more than four times its size. */
@@ -50,7 +50,7 @@ export const enum Word {
   Next = 72,
   /** The size that the elements of a run have in a listpack. */
   ListpackBytes = 76,
-  /** Of a stream's node: the offset of its first entry, and two ids as pairs of a distance and a sequence number. */
+  /** For a stream node: the offset of its first entry, and two ids as pairs of a time delta and a sequence number. */
   FirstEntry = 80,
   LastLiveId = 84,
   GreatestId = 92,
@@ -58,5 +58,5 @@ export const enum Word {
   Integer = 104,
 }
 
-/** The result of a kernel for an input that is damaged or unusual. The caller's general code then decides. */
+/** The result of a kernel for input that is corrupt or unusual. The caller's general code then handles that input. */
 export const DECLINED = -1;

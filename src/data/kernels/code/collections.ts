@@ -22,7 +22,7 @@ export function packNamed(count: Int, stride: Int, longestBytes: Int): Int {
   return to - PACKED;
 }
 
-/** Declines so many elements in {@link PACKED} if two of them may be equal. */
+/** Declines the first `count` elements in {@link PACKED} if two of them may be equal. */
 export function findRepeated(count: Int): Int {
   const slotBits = beginNames(count);
   if (slotBits === 0) return DECLINED;
@@ -33,7 +33,7 @@ export function findRepeated(count: Int): Int {
   return 0;
 }
 
-/** The width that the members of an intset need. It declines them unless they ascend. */
+/** The integer width that the members of an intset need. Declines members that are not in ascending order. */
 export function widthOfIntset(start: Int, count: Int, width: Int): Int {
   if (width !== 2 && width !== 4 && width !== 8) return DECLINED;
   let needed = 2;
@@ -84,7 +84,7 @@ export function packRun(first: Int, count: Int): Int {
   return to - PACKED;
 }
 
-/** Takes so many elements of a run, and sets {@link Word.Next}. */
+/** Encodes `count` elements of a run, and sets {@link Word.Next}. */
 export function encodeRun(start: Int, count: Int): Int {
   let to = FIRST_ELEMENT;
   let at = start;

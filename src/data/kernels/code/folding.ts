@@ -24,7 +24,7 @@ export function foldForCrc(start: Int, end: Int, bits: Int): Int {
   for (let at = 0; at < bits >> 3; at += 4)
     store32(FOLDED + at, load32(start + at) ^ load32(Word.Checksum + at));
   fold(start + 16, FOLDED + 16, FOLDED + 16, droppedBytes - 16, bits);
-  // The bytes that remain are added to no others.
+  // The remaining bytes are not folded into any later ones.
   const gap = FOLDED + droppedBytes;
   for (let at = 0; at <= KEPT_BYTES; at += 16) clearVector(gap + at);
   const rest = gap + KEPT_BYTES + 16;

@@ -3,10 +3,10 @@ import { DECLINED, ELEMENTS, Word } from './areas.js';
 import { copy } from './copying.js';
 import { formatShort, formatWide, load16, load32, load8, store32, store8, type Int } from './machine.js';
 
-/** In the place of an element's length: its other word is the integer itself, or the position of its 64 bits. */
+/** Markers that replace an element's length: the element's other word is the integer itself, or the position of its 64 bits. */
 export const INTEGER = -1;
 export const WIDE_INTEGER = -2;
-/** A packed element of this length or more has this byte, and four bytes for its length. */
+/** A packed element of this length or more begins with this byte, followed by four bytes for its length. */
 export const LONG_ELEMENT = 255;
 
 const END_MARK = 0xff;

@@ -60,7 +60,7 @@ function compress(start: Int, length: Int, base: Int, shift: Int, isThorough: bo
     const nextWord = load32(next) & mask;
     const noted = load32(slot) - base;
     store32(slot, position + base);
-    // Position 0 is read in the place of one that an earlier call has noted.
+    // A table entry left by an earlier call is replaced by position 0.
     const isOwn = (start - noted) >> 31;
     if ((load32(noted & isOwn) & mask) !== word || isOwn === 0 || position - noted > FARTHEST) {
       position = next;

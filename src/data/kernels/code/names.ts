@@ -1,11 +1,11 @@
-/** Finds repeated fields and members. The hash has no key, so their number is limited. */
+/** Finds repeated fields and members. The hash function has no secret key, so the number of names is limited. */
 import { NAME_TABLE } from './areas.js';
 import { contentOf, lengthOf } from './listpack-reading.js';
 import { clearVector, leadingZeros, load32, load8, multiply, store32, type Int } from './machine.js';
 
 const MOST_NAMES = 512;
 
-/** Empties the table for so many names. Returns the argument for {@link isNewName}, or 0 if they are too many. */
+/** Empties the table for `count` names. Returns the argument for {@link isNewName}, or 0 if there are too many. */
 export function beginNames(count: Int): Int {
   if (count > MOST_NAMES) return 0;
   const slotBits = 35 - leadingZeros(count | 1) < 12 ? 35 - leadingZeros(count | 1) : 12;

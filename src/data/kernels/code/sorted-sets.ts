@@ -29,7 +29,7 @@ import { beginNames, isNewElement } from './names.js';
 
 const WHOLE_SCORE_LIMIT: Double = 281_474_976_710_656;
 const SAFE_LIMIT: Double = 9_007_199_254_740_992;
-/** The slack after the stage. */
+/** Scratch space for a score as text, in the slack after the stage area. */
 const SCORE_TEXT = STAGE + STAGE_BYTES + 64;
 
 /** Declines members that are not in order. */

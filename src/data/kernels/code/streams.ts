@@ -100,7 +100,7 @@ function endEntry(start: Int, end: Int): Int {
   return end + 9;
 }
 
-/** Takes the bytes of a node between its header and its trailer. */
+/** Encodes the bytes of a node between its header and its trailer. */
 export function encodeNode(start: Int, end: Int, entries: Int, nodeFields: Int, baseSequence: Int): Int {
   let to = putInteger(nodeFields, putInteger(0, putInteger(entries, FIRST_ELEMENT)));
   let at = start;

@@ -77,7 +77,7 @@ export class AddressList {
     return address;
   }
 
-  /** The present addresses, for reading. */
+  /** The current addresses, for reading. */
   freeze(): AddressList {
     this.generation++;
     return new AddressList(this.blocks.slice(), this.chunks.slice(), this.length);

@@ -7,19 +7,19 @@ const SMALLEST_BYTES = 64;
 export const LARGEST_CLASS_BYTES = 16 * 1024 * 1024;
 export const CLASS_COUNT = classOf(LARGEST_CLASS_BYTES) + 1;
 
-/** The size of the smallest class that has room for so many bytes. It is a multiple of eight. */
+/** The size of the smallest class that holds `minBytes`. It is a multiple of eight. */
 export function roundedSize(leastBytes: number): number {
   const last = Math.max(leastBytes, SMALLEST_BYTES) - 1;
   return (last | ((1 << shiftOf(last)) - 1)) + 1;
 }
 
-/** The smallest class that has room for so many bytes. */
+/** The smallest class that holds this size. */
 export function classOf(sizeBytes: number): number {
   const shift = shiftOf(sizeBytes - 1);
   return ((shift - SMALLEST_STEP_BITS) << STEP_BITS) + ((sizeBytes - 1) >>> shift);
 }
 
-/** The largest class for which a hole has room. */
+/** The largest class that fits into a hole of this size. */
 export function classOfHole(sizeBytes: number): number {
   return sizeBytes >= LARGEST_CLASS_BYTES ? CLASS_COUNT - 1 : classOf(sizeBytes + 1) - 1;
 }

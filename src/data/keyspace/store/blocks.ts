@@ -1,8 +1,8 @@
 /**
- * The memory of all data: buffers outside of V8's heap, which their owners give back at once.
+ * The memory of all data: buffers outside of V8's heap, which their owners free explicitly and immediately.
  *
- * A block that nobody gives back is left to the garbage collector, which is late but never an error. Whoever keeps another
- * view of a block must therefore keep the block too.
+ * A block that nobody frees is left to the garbage collector, which is late but never an error. Whoever keeps another view of a block must
+ * therefore keep the block too.
  */
 import { isAllocationFailure } from '../../../base/platform/is-error.js';
 import { allocateBytes, withView } from '../../../base/resp/byte-ranges.js';
@@ -11,14 +11,14 @@ import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
 import { spoilFreed, spoilNew, storeChecks } from './checks.js';
 import { SMALLEST_REGION_BYTES, type Regions } from './regions.js';
 
-/** The heap memory of a block: its Buffer, its DataView and the note of its place. */
+/** The V8 heap memory of a block: its Buffer, its DataView and the record of its location. */
 export const BLOCK_OVERHEAD_BYTES = 384;
 
-/** Some freed blocks are kept as they are, because new objects for a block cost more than most commands. */
+/** Freed blocks up to this size are cached for reuse, because creating the objects of a new block costs more than most commands. */
 const LARGEST_KEPT_BYTES = 128 * 1024;
 const MOST_KEPT_BYTES = 1024 * 1024;
 const MOST_FREED_BYTES = 8 * 1024 * 1024;
-/** The objects of a new block take about as long as copying so many bytes. */
+/** Creating the objects of a new block takes about as long as copying this many bytes. */
 const MOVE_COST_BYTES = 8 * 1024;
 
 const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 }, () => []);
@@ -28,30 +28,30 @@ const sharedBlocks: (Buffer | SharedBuffer)[] = [];
 const postponedBlocks: Buffer[] = [];
 let isPostponing = false;
 const forgottenValues = new FinalizationRegistry<null>(endFrozen);
-/** Null in a process that is not only a server. Each block is a buffer of its own there. */
+/** Null in a process that is not a dedicated server. There each block is a separate buffer. */
 let regions: Regions | null = null;
 
 export const blockCounts = {
-  /** The bytes that {@link relocateBlock} may still copy. Below zero it has left a block where it was. */
+  /** The budget of bytes that {@link relocateBlock} may still copy. A negative value means that it has left a block in place. */
   movableBytes: 0,
   /** Counts the rounds in which all values are relocated. */
   round: 0,
-  /** The bytes of freed blocks that only the garbage collector can give back. */
+  /** The bytes of freed blocks that only the garbage collector can return to the system. */
   garbageBytes: 0,
   /** The bytes of all blocks that were ever made. */
   allocatedBytes: 0,
 };
 
-/** The system has refused a block. A collection that asked for it may have stopped between two steps of a change. */
+/** The system has refused to allocate a block. The collection that requested it may have stopped between two steps of a change. */
 export class BlockRefused extends RangeError {}
 
-/** Cuts all further blocks from regions. */
+/** Allocates all further blocks from regions. */
 export function useRegions(source: Regions | null): void {
   dropKeptBlocks();
   regions = source;
 }
 
-/** Whether the memory of a freed block serves later ones, whatever its size. */
+/** Whether the memory of a freed block can be reused for later blocks of any size. */
 export function usesRegions(): boolean {
   return regions !== null;
 }
@@ -71,7 +71,10 @@ export function allocateBlock(leastBytes: number): Buffer {
   return block;
 }
 
-/** As {@link allocateBlock}, for a request or a reply. Its failure leaves no value half changed, so it is no {@link BlockRefused}. */
+/**
+ * As {@link allocateBlock}, for a request or a reply. Its failure leaves no value half changed, so it is not a
+ * {@link BlockAllocationError}.
+ */
 export function allocateBuffer(leastBytes: number): Buffer {
   try {
     return allocateBlock(leastBytes);
@@ -93,14 +96,17 @@ function newBlock(sizeBytes: number, source: Regions | null): Buffer {
   }
 }
 
-/** The C library would keep the memory of a buffer below the size of a region. The further pages are never touched. */
+/**
+ * Allocates at least the size of a region, because the C library would not return a smaller buffer's memory to the system. The extra pages
+ * are never touched.
+ */
 function ownBuffer(sizeBytes: number): Buffer {
   return regions === null || sizeBytes >= SMALLEST_REGION_BYTES
     ? allocateBytes(sizeBytes)
     : withView(Buffer.allocUnsafeSlow(SMALLEST_REGION_BYTES).subarray(0, sizeBytes));
 }
 
-/** Gives a block back. Nobody may use it afterwards. An empty buffer is ignored. */
+/** Frees a block. Nobody may use it afterwards. An empty buffer is ignored. */
 export function freeBlock(block: Buffer): void {
   const { length } = block;
   if (length === 0) return;
@@ -116,14 +122,14 @@ export function freeBlock(block: Buffer): void {
   }
 }
 
-/** Frees a value. The blocks of a very large one only wait for {@link freePostponedBlocks}, so that no client waits for them. */
+/** Frees a value. The blocks of a very large value are queued for {@link freePostponedBlocks}, so that no client waits for them. */
 export function freeValue(value: { readonly sizeBytes: number; free(): void }): void {
   isPostponing = regions !== null && value.sizeBytes > MOST_FREED_BYTES;
   value.free();
   isPostponing = false;
 }
 
-/** Returns false if there was no such block. */
+/** Frees up to `count` queued blocks. Returns false if there were none. */
 export function freePostponedBlocks(count: number): boolean {
   const blocks = postponedBlocks.splice(-count);
   for (const block of blocks) freeBlock(block);
@@ -153,7 +159,7 @@ export function endFrozen(value: object | null): void {
   if (--frozenValues === 0) for (const block of sharedBlocks.splice(0)) freeSharedBlock(block);
 }
 
-/** Whether a block should leave its place, so that the memory around it can be given back or joined. */
+/** Whether a block should be moved, so that the memory around it can be returned to the system or coalesced. */
 export function isLeaving(block: Buffer): boolean {
   return (
     regions !== null && block.length > 0 && block.length <= LARGEST_CLASS_BYTES && regions.isLeaving(block)
@@ -161,7 +167,7 @@ export function isLeaving(block: Buffer): boolean {
 }
 
 /**
- * The block to use from now on: a copy, if this one should leave its place. Frozen values can still read the old one.
+ * Returns the block to use from now on: a copy, if this one should be moved. Frozen values can still read the old one.
  * @param shared given if others hold the block too. The caller's hold ends with the move.
  */
 export function relocateBlock(block: Buffer, shared: SharedBuffer | null = null): Buffer {

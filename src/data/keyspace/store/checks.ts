@@ -1,11 +1,11 @@
 /**
- * Makes a wrong use of the byte store fail at once, for tests and the simulator. Freed memory is filled with a pattern, so data that are
- * read from it are never right. A freed block or record throws when it is used or freed again.
+ * Makes misuse of the byte store fail immediately, for tests and the simulator. Freed memory is filled with a pattern, so data read from it
+ * are never right. A freed block or record throws when it is used or freed again.
  */
 import { revokeView, viewOf } from '../../../base/resp/byte-ranges.js';
 
 export const FREED_BYTE = 0xdb;
-/** Larger new blocks keep their content, because most of their pages are never used. */
+/** Larger new blocks are not filled with the pattern, because most of their pages are never used. */
 const LARGEST_FILLED_BYTES = 128 * 1024;
 
 /** Tables that are made while this is set have checked records. */
@@ -21,12 +21,12 @@ const FREED_VIEW = new Proxy(new DataView(new ArrayBuffer(0)), {
   },
 });
 
-/** The content of a new block is undefined, so no owner may rely on zeros. */
+/** Fills a new block with a pattern, because its content is undefined and no owner may rely on zeros. */
 export function spoilNew(block: Buffer): void {
   if (block.length <= LARGEST_FILLED_BYTES) block.fill(FREED_BYTE);
 }
 
-/** The Buffer object must not serve as a block again. */
+/** Poisons a freed block. Its Buffer object must not serve as a block again. */
 export function spoilFreed(block: Buffer): void {
   if (viewOf(block) === FREED_VIEW) throw new StaleHandle('a block is freed twice');
   block.fill(FREED_BYTE);

@@ -12,9 +12,9 @@ const PIECE_LENGTH = 1 << PIECE_BITS;
 const PIECE_MASK = PIECE_LENGTH - 1;
 
 export class EarliestTimes {
-  /** The times are in pieces, so that growth never copies a large array. */
+  /** The times are stored in chunks, so that growth never copies a large array. */
   private readonly pieces: Float64Array[] = [new Float64Array(PIECE_LENGTH).fill(NEVER)];
-  /** Null while there are at most sixteen items. */
+  /** The next level of the tree; null while there are at most sixteen items. */
   private above: EarliestTimes | null = null;
 
   get sizeBytes(): number {
@@ -42,7 +42,7 @@ export class EarliestTimes {
     this.above.extendTo(item >>> CHILD_BITS);
   }
 
-  /** Gives back the room after an item. All later items must have the time {@link NEVER}. */
+  /** Releases the space after an item. All later items must have the time {@link NEVER}. */
   shrinkTo(item: number): void {
     this.pieces.length = Math.min(this.pieces.length, (item >>> PIECE_BITS) + 1);
     this.above?.shrinkTo(item >>> CHILD_BITS);

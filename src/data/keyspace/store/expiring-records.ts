@@ -33,7 +33,7 @@ export class ExpiringRecords {
     return this.blocks[position >>> BLOCK_BITS][position & BLOCK_MASK];
   }
 
-  /** The caller then sets the record's time. */
+  /** Adds a record. The caller then sets its expire time. */
   add(address: number): void {
     const position = this.size++;
     if (position >>> BLOCK_BITS === this.blocks.length) {
@@ -50,7 +50,7 @@ export class ExpiringRecords {
     this.lookAgain(address, atMs);
   }
 
-  /** Makes {@link takeDue} read a record at this time at the latest. */
+  /** Makes {@link takeDue} read a record again by this time at the latest. */
   lookAgain(address: number, atMs: number): void {
     this.groups?.lower(this.records.expiryPosition(address) >>> GROUP_BITS, atMs);
   }
@@ -81,10 +81,7 @@ export class ExpiringRecords {
     this.groupBytes = groups.sizeBytes;
   }
 
-  /**
-   * The expired records of the earliest group; null if no group's time has come. The caller removes each of them, or calls
-   * {@link lookAgain}.
-   */
+  /** The expired records of the earliest group; null if no group is due. The caller removes each of them, or calls {@link reschedule}. */
   takeDue(nowMs: number): number[] | null {
     const { groups, records } = this;
     if (groups === null || this.size === 0) return null;
@@ -92,7 +89,7 @@ export class ExpiringRecords {
     if (groups.timeOf(group) > nowMs) return null;
     const first = group << GROUP_BITS;
     const end = Math.min(this.size, first + GROUP_RECORDS);
-    // The processor waits for all records at once.
+    // Prefetches all records, so that their cache misses overlap.
     for (let position = first; position < end; position++) records.touch(this.at(position));
     const due: number[] = [];
     let nextMs = NEVER;

@@ -1,7 +1,7 @@
 /**
- * The keys of one type whose values have an extension of the RDB format, each with the time at which active expiry has to look
- * at it. That time may be too early, but never too late. So a new key is due at once, whichever way its value has come, and a
- * value whose fields get later times need not report that.
+ * The keys of one type whose values need an extension of the RDB format, such as hashes with expiring fields, each with the time at which
+ * active expiry has to visit it. That time may be too early, but never too late. So a new key is due immediately, wherever its value came
+ * from, and a value whose fields get later times need not report that.
  */
 import { AddressList } from './address-list.js';
 import { HashIndex } from './hash-index.js';
@@ -10,7 +10,7 @@ import { TimeQueue } from './time-queue.js';
 
 export class ExtendedKeys implements Iterable<string> {
   private readonly addresses = new AddressList();
-  /** Its references are positions in the list plus one. */
+  /** The references in this index are positions in the list plus one. */
   private readonly index = new HashIndex();
   private readonly times = new TimeQueue();
 
@@ -24,7 +24,7 @@ export class ExtendedKeys implements Iterable<string> {
     return this.addresses.sizeBytes + this.index.sizeBytes + this.times.sizeBytes;
   }
 
-  /** The record with the earliest time if that has come, otherwise 0. */
+  /** The record with the earliest time if that time has come, otherwise 0. */
   due(nowMs: number): number {
     return this.times.earliestMs <= nowMs ? this.addresses.at(this.times.earliestPosition) : 0;
   }

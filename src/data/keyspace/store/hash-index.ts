@@ -19,16 +19,18 @@ import { keepRead } from './prefetchable.js';
 /** The number of slots in a new index. It doubles up to {@link SEGMENT_SLOTS}; then the segment splits. */
 const FIRST_SLOT_BITS = 4;
 const SEGMENT_SLOT_BITS = 13;
-/** The greatest number of hash bits for the directory. A segment of 8192 slots uses the other 13. */
+/** The maximum number of hash bits for the directory. A segment of 8192 slots uses the other 13. */
 const DIRECTORY_BITS = 19;
 const HASH_BITS = 32;
 const HASHES = 2 ** HASH_BITS;
 /** Smaller segments are left to the garbage collector, because a block would cost more than they do. */
 const FEWEST_SLOT_BITS_IN_BLOCK = 8;
-/** In an index with fewer references for each slot, counting through the segments is faster than trying slots. */
+/** Below this load factor, counting through the segments picks a random reference faster than sampling slots. */
 const LEAST_LOAD_FOR_TRIES = 1 / 16;
 
-/** An announced size may be untrue, so one step towards it doubles a full segment at most so many times, and a small one twice as often. */
+/**
+ * An announced size may be untrue, so one step towards it doubles a full segment at most this many times, and a small one twice as often.
+ */
 const MOST_DOUBLINGS = 3;
 
 class Segment {
@@ -49,7 +51,7 @@ class Segment {
     this.cells = this.newCells();
   }
 
-  /** The load is at most three quarters, because longer runs would cost more time than they save memory. */
+  /** The load factor is at most three quarters, because longer probe runs would cost more time than they save memory. */
   get isFull(): boolean {
     return (this.used + 1) * 4 > (this.slotMask + 1) * 3;
   }
@@ -171,7 +173,7 @@ export class HashIndex {
       size === 0 ? 0 : HASH_BITS - Math.clz32(Math.floor((Math.min(size, 2 ** 30) * 4 - 1) / 3) | 1);
   }
 
-  /** Brings the slots of some hashes into the processor's cache, which then waits for all of them at once. */
+  /** Prefetches the slots of some hashes, so that their cache misses overlap. */
   touchAll(hashes: Int32Array, count: number): void {
     let sum = 0;
     for (let i = 0; i < count; i++) {
@@ -181,7 +183,7 @@ export class HashIndex {
     keepRead(sum);
   }
 
-  /** Gives the blocks back. The index finds nothing afterwards, and must not be changed. */
+  /** Frees the blocks. The index finds nothing afterwards, and must not be changed. */
   free(): void {
     for (const { block } of this.segments) freeBlock(block);
     this.segments = [];
@@ -212,7 +214,7 @@ export class HashIndex {
     return -1;
   }
 
-  /** Replaces each hash by its first reference, or by 0. The processor waits for the memory of all of them at once. */
+  /** Replaces each hash with its first reference, or with 0. The cache misses of all lookups overlap. */
   findAll(hashes: Int32Array, count: number): void {
     this.touchAll(hashes, count);
     for (let i = 0; i < count; i++) {
@@ -288,7 +290,7 @@ export class HashIndex {
       const firstHash = from - (from % segmentHashes);
       const slots = segment.slotMask + 1;
       for (let home = segment.home(from); home < slots;) {
-        // A home has less than one reference on average, so these homes seldom have more than are missing.
+        // A home slot has less than one reference on average, so this many home slots seldom yield more than are still needed.
         const end = Math.min(slots, home + Math.ceil((count - found.length) / 2)) | 0;
         segment.collect(home, end, found);
         home = end;
@@ -338,7 +340,7 @@ export class HashIndex {
     segment.resize(slotBits);
   }
 
-  /** Replaces a full segment by others, which so many further bits of the hash distinguish. */
+  /** Replaces a full segment with several, which the next `bits` bits of the hash distinguish. */
   private split(segment: Segment, hash: number, bits: number): void {
     const { depth, slotBits } = segment;
     while (depth + bits > HASH_BITS - this.directoryShift) {

@@ -19,7 +19,7 @@ import type { Prefetchable } from './prefetchable.js';
 import { Marks, Records, Shift, Word } from './records.js';
 import { SlotLists } from './slot-lists.js';
 
-/** Copying the bytes of a page takes about as long as moving so many records. */
+/** Copying the bytes of a page takes about as long as moving this many records. */
 const RECORDS_FOR_PAGE = 100;
 
 export class KeyTable implements Prefetchable {
@@ -102,7 +102,7 @@ export class KeyTable implements Prefetchable {
     this.added(address);
   }
 
-  /** Completes a new record that the index has. */
+  /** Completes the registration of a new record that is already in the index. */
   added(address: number): void {
     this.size++;
     if (this.records.hasExpiry(address)) this.expiring.add(address);
@@ -147,7 +147,7 @@ export class KeyTable implements Prefetchable {
     return to;
   }
 
-  /** Moves about so many records out of sparse chunks, and returns their number. */
+  /** Moves about `count` records out of sparse chunks, and returns their number. */
   compact(count: number): number {
     const { records } = this;
     let moved = 0;
@@ -171,7 +171,7 @@ export class KeyTable implements Prefetchable {
     return blockCounts.movableBytes >= 0 && this.largeValues.relocate(count);
   }
 
-  /** Empties the table for good, and frees up to `count` large values. Returns true when none is left. */
+  /** Empties the table permanently, and frees up to `count` large values. Returns true when none is left. */
   free(count: number): boolean {
     this.size = 0;
     this.index.free();

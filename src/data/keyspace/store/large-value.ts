@@ -2,7 +2,7 @@
 import type { Prefetchable } from './prefetchable.js';
 
 export abstract class LargeValue {
-  /** For large-values.ts: the size that the total of a table includes, and the table that has to look at it again. */
+  /** Bookkeeping for large-values.ts: the size that a table's total currently includes, and the table that must recount the value. */
   countedBytes = 0;
   openIn: object | null = null;
 
@@ -21,20 +21,20 @@ export abstract class LargeValue {
   abstract copy(): LargeValue;
 
   /**
-   * The present content for the type's `encode`. Later changes do not affect it. It shares the blocks, so it costs a small
-   * part of a copy. It is never freed.
+   * A read-only view of the current content, for the type's `encode`. Later changes do not affect it. It shares the blocks, so it costs a
+   * small fraction of a copy. It is never freed.
    */
   abstract freeze(): LargeValue;
 
   /** Replaces each block by the result of `relocateBlock`. */
   abstract relocate(): void;
 
-  /** Gives back the blocks, with `freeSharedBlock` those that were frozen. The value is not used afterwards. */
+  /** Frees the blocks, using `freeSharedBlock` for those that were frozen. The value is not used afterwards. */
   abstract free(): void;
 
-  /** Announces the number of members after a load. It may be untrue. */
+  /** Announces the number of members that a load will add. The number may be untrue. */
   expect(_size: number): void {
-    // Only a dictionary can prepare for it.
+    // No effect by default, because only a dictionary can reserve space in advance.
   }
 
   /** Completes a load. Returns false if a member is repeated. */

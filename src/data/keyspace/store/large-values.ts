@@ -5,10 +5,10 @@
 import { blockCounts, freeValue } from './blocks.js';
 import type { LargeValue } from './large-value.js';
 
-/** The values are in pieces, because the growth of one array with millions of elements would stall the server. */
+/** The values are stored in chunks, because the growth of one array with millions of elements would stall the server. */
 const PIECE_BITS = 12;
 const PIECE_MASK = (1 << PIECE_BITS) - 1;
-/** Freeing the blocks of so many bytes takes about as long as freeing one more value. */
+/** Freeing the blocks of this many bytes takes about as long as freeing one more value. */
 const BYTES_FOR_VALUE = 16 * 1024;
 
 export class LargeValues {
@@ -42,7 +42,7 @@ export class LargeValues {
     value.countedBytes = 0;
     value.openIn = null;
     this.pieces[id >>> PIECE_BITS][id & PIECE_MASK] = null;
-    // Nobody asks for the size of an empty table.
+    // An empty table's size is never queried, so its list of open values is cleared here.
     if (this.freeIds.push(id) === this.length) this.openValues = [];
   }
 

@@ -12,11 +12,14 @@ import {
 } from './blocks.js';
 import { LargeValue } from './large-value.js';
 
-/** Bytes that grow get this share as spare room, so that growth takes constant time for each byte. */
+/** A growing value gets this fraction as spare capacity, so that growth takes amortized constant time per byte. */
 const SPARE_SHARE = 1 / 4;
-/** Shorter bytes belong to no key, and soon move into a record. They grow in few steps. */
+/** Values below this size belong to no key yet, and soon move into a record. They grow in few steps. */
 const SMALL_BYTES = 8 * 1024;
-/** A value stays in the buffer of its request if it fills this share. Blocks are rounded up by as much as a sixteenth anyway. */
+/**
+ * A value stays in the buffer of its request if it fills at least this fraction of it. Blocks are rounded up by as much as a sixteenth
+ * anyway.
+ */
 const MIN_ADOPTED_SHARE = 7 / 8;
 
 export class LongBytes extends LargeValue {
@@ -25,7 +28,7 @@ export class LongBytes extends LargeValue {
   start = 0;
   length = 0;
   count = 0;
-  /** Set once others may hold the block. It is copied before a change while they do. */
+  /** Set once other code may hold the block. While it does, the block is copied before a change. */
   private shared: SharedBuffer | null = null;
   /** A frozen value reads the block, so it is copied before a change. */
   private isFrozen = false;
@@ -41,7 +44,7 @@ export class LongBytes extends LargeValue {
     return long;
   }
 
-  /** Lets others hold the present bytes. */
+  /** Lets others hold the current bytes. */
   share(): SharedBuffer {
     return (this.shared ??= new SharedBuffer(this.block, freeBlock));
   }

@@ -33,7 +33,7 @@ export const enum Marks {
   HasExpiry = 2,
 }
 
-/** The positions of its other parts. */
+/** The bit positions of the other fields in {@link Word.Marks}. */
 export const enum Shift {
   Type = 2,
   Variant = 5,

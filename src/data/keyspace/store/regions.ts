@@ -1,11 +1,11 @@
 /**
- * Cuts blocks from large buffers, and joins the holes that freed blocks leave, so that memory of one size serves any other.
- * When the holes are too small for the blocks that are wanted, the sparsest windows are drained: they serve no blocks for a
- * while, and the owners move theirs into other holes.
+ * Allocates blocks from large buffers (regions), and coalesces the holes that freed blocks leave, so that memory of one size serves any
+ * other. When the holes are too small for the requested blocks, the sparsest windows of the regions are drained: they serve no blocks for a
+ * while, and the owners move their blocks into other holes.
  *
- * Node has no call that gives memory back to the system. The C library does so by itself only for a buffer of more than
- * 32 MiB, when the garbage collector has freed it. So a region has at least that size; its pages take no memory before they
- * are written to. A sparse region is retired: it serves no more blocks, its owners move theirs, and the collector frees it.
+ * Node has no call that returns memory to the system. The C library does so by itself only for a buffer of more than 32 MiB, when the
+ * garbage collector has freed it. So a region has at least that size; its pages take no memory before they are written to. A sparse region
+ * is retired: it serves no more blocks, the owners move their blocks, and the collector frees it.
  */
 import { isAllocationFailure } from '../../../base/platform/is-error.js';
 import { withView } from '../../../base/resp/byte-ranges.js';
@@ -13,12 +13,12 @@ import { classOf, classOfHole, CLASS_COUNT } from './block-sizes.js';
 
 export const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
 const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
-/** A new region has this share of all regions, because V8 collects garbage whenever it has been given 64 MiB more. */
+/** The size of a new region as a fraction of all regions, because V8 collects garbage after every 64 MiB of new buffers. */
 const GROWTH = 1 / 16;
-/** For the same reason a load gets regions in advance: as many bytes as it has, and at least so many. */
+/** A load reserves regions in advance, to avoid repeated garbage collections: as many bytes as it has, and at least this many. */
 const LEAST_ADVANCE_BYTES = 256 * 1024 * 1024;
 const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
-/** Draining takes a while. So for blocks from this size on it begins while the holes still have room for a few. */
+/** Draining takes a while. So for blocks of at least this size it begins while the holes still have room for a few. */
 const FORESEEN_BYTES = 128 * 1024;
 const FORESEEN_BLOCKS = 4;
 export const MAX_PREPARED_BYTES = 4 * 1024 * 1024;
@@ -28,7 +28,7 @@ const PARKED = -1;
 
 class Region {
   usedBytes = 0;
-  /** Nothing from here on was ever used. */
+  /** The memory from this offset on has never been used. */
   touchedBytes = 0;
   readonly blocks = new Map<number, Extent>();
   readonly holesByStart = new Map<number, Extent>();
@@ -51,7 +51,7 @@ export class Regions {
   /** The bytes of all blocks, and those that the process has taken for them. Retired regions do not count. */
   usedBytes = 0;
   touchedBytes = 0;
-  /** The size of the last block for which the holes had too little room. The reader sets it to 0. */
+  /** The size of the last block that fitted into no hole. The reader resets it to 0. */
   unfittingBytes = 0;
   /** The untouched memory that long blocks have taken since {@link preparePages}. */
   private longGrowthBytes = 0;
@@ -64,9 +64,9 @@ export class Regions {
   /** During a load: the buffers for the next regions, and the bytes that may still be made in advance. */
   private spareBuffers: ArrayBuffer[] = [];
   private expectedBytes = 0;
-  /** By class: the holes that have room for a block of it. */
+  /** The free lists: for each size class, the holes that have room for a block of it. */
   private readonly holes: Extent[][] = Array.from({ length: CLASS_COUNT }, () => []);
-  /** Frees the blocks that nobody gave back. */
+  /** Frees the blocks that their owners never freed. */
   private readonly abandoned = new FinalizationRegistry<Extent>((extent) => {
     if (extent.region.blocks.get(extent.start) === extent) this.release(extent);
   });
@@ -79,8 +79,8 @@ export class Regions {
   }
 
   /**
-   * Periodic work while long blocks take untouched memory: has the system provide the next pages now. Otherwise a client waits for that,
-   * which takes twenty times as long as the copy of its value.
+   * Periodic work while long blocks consume untouched memory: prefaults the next pages. Otherwise a client would wait for the page faults,
+   * which take twenty times as long as copying its value.
    */
   preparePages(): void {
     const { newest, longGrowthBytes } = this;
@@ -91,19 +91,22 @@ export class Regions {
     for (let at = 0; at < end; at += PAGE_BYTES) untouched[at] = 0;
   }
 
-  /** Announces about how much a load will take; 0 at its end. */
+  /** Announces about how much memory a load will need; 0 at its end. */
   expectGrowth(sizeBytes: number): void {
     this.expectedBytes = sizeBytes;
     this.spareBuffers = [];
   }
 
-  /** A block in one of the holes that are too small for the blocks that are wanted; null if none has room. */
+  /** Allocates a block in one of the holes that are too small for the requested large blocks; null if none has room. */
   allocateInHole(sizeBytes: number): Buffer | null {
     const extent = this.takeHole(sizeBytes, classOf(this.wantedBytes));
     return extent === null ? null : this.blockOf(extent);
   }
 
-  /** Frees a block, and gives one at the start of the hole before it, so that this hole joins the next. Null without such a hole. */
+  /**
+   * Frees a block, and returns a new one at the start of the hole before it, so that this hole merges with the next. Null without such a
+   * hole.
+   */
   slide(block: Buffer): Buffer | null {
     const region = this.regions.get(block.buffer) as Region;
     const start = region.holesByEnd.get(block.byteOffset)?.start;
@@ -134,7 +137,7 @@ export class Regions {
 
   /**
    * Retires the sparsest regions, until at most `allowedBytes` lie in holes or about `movedBytes` have to move.
-   * @returns whether there was one
+   * @returns whether any region was retired
    */
   retire(allowedBytes: number, movedBytes: number): boolean {
     const share = ({ usedBytes, touchedBytes }: Region): number => usedBytes / touchedBytes;
@@ -154,7 +157,7 @@ export class Regions {
     return this.regions.size < before;
   }
 
-  /** Begins to drain windows that have room for blocks of a size. The holes of the others must take their blocks. */
+  /** Begins to drain windows that are large enough for blocks of a size. Their blocks must fit into the holes of the other windows. */
   beginDraining(sizeBytes: number): void {
     this.isDraining = true;
     this.wantedBytes = sizeBytes;
@@ -197,7 +200,7 @@ export class Regions {
     }
   }
 
-  /** A hole that has the wanted size is what draining is for, so it serves blocks at once. */
+  /** A hole of the requested size is the goal of draining, so it is not parked and serves blocks immediately. */
   private isParked(region: Region, start: number, sizeBytes: number): boolean {
     return sizeBytes < this.wantedBytes && this.isDrained(region, start, sizeBytes);
   }
@@ -273,7 +276,7 @@ export class Regions {
       }
     } catch (error) {
       if (!isAllocationFailure(error)) throw error;
-      // The process is near a limit, so the heap may need that memory.
+      // The process is near a memory limit, so the regions reserved in advance are released for the heap.
       this.expectGrowth(0);
     }
     return buffer;

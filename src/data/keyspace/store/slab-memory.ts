@@ -45,15 +45,18 @@ for (let units = 1; units <= LARGEST_SHARED_UNITS; units++) {
 const FREE_PAGE = SIZES.length;
 const NONE = -1;
 
-/** So much may lie unused, and this share of the used memory more. Each size in use has a page that is partly free. */
+/** The unused memory that is tolerated: this much, plus a fraction of the used memory. Each block size in use has a partly free page. */
 const ALLOWED_UNUSED_BYTES = 3 * CHUNK_BYTES;
 const ALLOWED_UNUSED_SHARE = 1 / 16;
-/** A chunk's blocks may need a new chunk, which those of the next ones then fill. */
+/**
+ * Compaction tolerates this many rounds without a gain, because one chunk's blocks may need a new chunk, which the blocks of the next
+ * chunks then fill.
+ */
 const MOST_FRUITLESS_ROUNDS = 16;
 
 const NO_WORDS = new Int32Array(0);
 
-/** So many addresses, with a distance between them. */
+/** The blocks of a page: a number of addresses at a fixed stride. */
 export interface PageBlocks {
   first: number;
   step: number;
@@ -61,7 +64,7 @@ export interface PageBlocks {
 }
 
 export class SlabMemory {
-  /** The chunks by number, as bytes and as 32-bit words. A chunk that was given back is empty. */
+  /** The chunks by number, as bytes and as 32-bit words. A chunk that was freed is empty. */
   readonly bytes: Buffer[] = [];
   readonly words: Int32Array[] = [];
   /** The bytes of all blocks in use, and of all chunks. */
@@ -197,7 +200,7 @@ export class SlabMemory {
     }
   }
 
-  /** Gives all chunks back. The memory is not used afterwards. */
+  /** Frees all chunks. The memory is not used afterwards. */
   freeAll(): void {
     for (const bytes of this.bytes.splice(0)) freeBlock(bytes);
     this.words.length = 0;
@@ -242,7 +245,7 @@ export class SlabMemory {
     return this.freeBlock[page] === 0 && this.freshUnit[page] + size > PAGE_UNITS;
   }
 
-  /** Gives a free page to a size. */
+  /** Assigns a free page to a size class. */
   private takePage(sizeClass: number): number {
     if (this.first[FREE_PAGE] === NONE) this.addChunk();
     const page = this.first[FREE_PAGE];

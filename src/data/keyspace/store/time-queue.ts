@@ -1,6 +1,6 @@
 /**
- * Times for some of the items of a dense list, such as the fields of a hash. It tells the time of a position and the position
- * with the earliest time at once, and a change takes logarithmic time: it is a heap with four children for each node.
+ * Expire times for some of the items of a dense list, such as the fields of a hash. It returns the time of a position, and the position
+ * with the earliest time, in constant time. A change takes logarithmic time: it is a heap with four children for each node.
  */
 import { AddressList } from './address-list.js';
 
@@ -11,11 +11,11 @@ export const NEVER = Infinity;
 const NODE_WORDS = 3;
 const LOW_PART = 2 ** 24;
 const CHILDREN = 4;
-/** The objects of a queue on V8's heap. */
+/** The size of a queue's objects on V8's heap. */
 const OWN_BYTES = 1400;
 
 export class TimeQueue {
-  /** A copy of the first node's time, because nearly every command on a hash with times asks for it. */
+  /** A copy of the first node's time, because nearly every command on a hash with expire times needs it. */
   earliestMs = NEVER;
 
   constructor(
@@ -60,7 +60,7 @@ export class TimeQueue {
     else if (node === 0) this.earliestMs = NEVER;
   }
 
-  /** Follows the removal of an item, whose position the last item takes. */
+  /** Updates the queue after the removal of an item, whose position the last item takes. */
   remove(position: number, lastPosition: number): void {
     const { nodes } = this;
     this.set(position, NEVER);
@@ -76,7 +76,7 @@ export class TimeQueue {
     return copy;
   }
 
-  /** The present times, for reading. */
+  /** The current times, for reading. */
   freeze(): TimeQueue {
     const frozen = new TimeQueue(this.heap.freeze(), this.nodes.freeze());
     frozen.earliestMs = this.earliestMs;

@@ -8,7 +8,7 @@ import { Word, wordAt } from './records.js';
 import { CHUNK_BITS, type PageBlocks, type SlabMemory } from './slab-memory.js';
 
 export class UnsavedRecords {
-  /** A round without moves has ended. */
+  /** Whether a round has ended without any record moving. */
   isComplete = false;
   private readonly memory: SlabMemory;
   private movesBefore: number;

@@ -21,16 +21,16 @@ import { EntrySegments, segmentOf } from './entry-segments.js';
 
 export const NO_ENTRY = -1;
 
-/** The objects of a dictionary on V8's heap. */
+/** The size of a dictionary's objects on V8's heap. */
 const OWN_BYTES = 1024;
 /** V8 keeps a typed array of up to 64 bytes on its heap, where it is cheap. */
 const LOADED_AT_ONCE = 16;
-/** The share of the entries that may lie in their old place and in the new one at the same time. */
+/** The fraction of the entries that may exist at both their old and their new address at the same time. */
 const MOVED_SHARE = 1 / 8;
-/** A new dictionary takes about as long as so many removals. */
+/** Building a new dictionary takes about as long as this many removals. */
 const FEWEST_REMOVED_FOR_COPY = 128;
 
-/** Whether a copy of the entries that a removal leaves is cheaper than the removal. The copy must keep their order, for SCAN. */
+/** Whether copying the surviving entries is cheaper than removing the others. The copy must keep their order, for SCAN. */
 export function leavesFew(size: number, removedCount: number): boolean {
   return removedCount >= FEWEST_REMOVED_FOR_COPY && size - removedCount <= size * MOVED_SHARE;
 }
@@ -38,7 +38,7 @@ export function leavesFew(size: number, removedCount: number): boolean {
 let removedHashes = new Int32Array(0);
 
 export class ByteDictionary extends LargeValue implements Prefetchable {
-  /** Its references are addresses plus one, because 0 is an address. */
+  /** The references in this index are addresses plus one, because 0 is a valid address. */
   private readonly index = new HashIndex();
   /** The expire times by position, once an entry has had one. */
   times: TimeQueue | null = null;
@@ -132,9 +132,9 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   }
 
   /**
-   * Adds an entry of a snapshot, whose value the caller writes. It enters the index together with the following ones, so that
-   * the processor waits for the memory of all of them at once. Nothing may search or remove before {@link endLoad}.
-   * @returns the address, or {@link NO_ENTRY} if this key or an earlier one is repeated. The dictionary is useless then.
+   * Adds an entry from a snapshot, whose value the caller writes. It enters the index in a batch with the following entries, so that their
+   * cache misses overlap. Nothing may search or remove before {@link endLoad}.
+   * @returns the address, or {@link NO_ENTRY} if this key or an earlier one is a duplicate. The dictionary is then unusable.
    */
   load(bytes: Buffer, start: number, length: number, valueLength: number): number {
     const { entries } = this;
@@ -151,7 +151,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return hashes === null || this.indexLoaded(hashes);
   }
 
-  /** Whether the last call of {@link place} added its entry. */
+  /** Whether the last call of {@link findOrAdd} added its entry. */
   isNew = false;
 
   /** Removes the entry with a key. Returns false when there is none. */
@@ -170,7 +170,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     this.freeEntry(removed);
   }
 
-  /** No entry moves before {@link endRemoval}, so addresses stay valid, and no entry moves only to be removed. */
+  /** Begins a bulk removal. No entry moves before {@link endRemoval}, so addresses stay valid, and no entry is moved only to be removed. */
   beginRemoval(): void {
     this.isRemoving = true;
   }
@@ -179,7 +179,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
   removeEntries(addresses: Int32Array, count: number): void {
     const { entries } = this;
     if (removedHashes.length < count) removedHashes = new Int32Array(addresses.length);
-    // The processor waits for all entries at once, and then for all slots.
+    // Prefetches all entries and then all slots, so that their cache misses overlap.
     for (let i = 0; i < count; i++) entries.touch(addresses[i]);
     for (let i = 0; i < count; i++) removedHashes[i] = this.hashOf(addresses[i]);
     this.index.touchAll(removedHashes, count);
@@ -220,7 +220,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     return copy;
   }
 
-  /** The frozen dictionary has the entries and their positions, but finds none by its key. */
+  /** The frozen dictionary has the entries and their positions, but cannot look them up by key. */
   freeze(): ByteDictionary {
     const frozen = new ByteDictionary(this.hashSeed, null, this.entries.freeze(), this.addresses.freeze());
     frozen.times = this.times?.freeze() ?? null;
@@ -273,7 +273,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     this.entries.setPosition(address, position);
   }
 
-  /** Puts an entry in the place of another one with the same key. */
+  /** Puts an entry instead of another one with the same key. */
   private replace(hash: number, from: number, to: number): void {
     this.putAt(this.entries.positionOf(from), to);
     this.index.replace(hash, from + 1, to + 1);
@@ -292,7 +292,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
     else this.vacate([address]);
   }
 
-  /** Moves all entries out of the segments of these addresses, and gives the segments back. */
+  /** Moves all entries out of the segments of these addresses, and frees the segments. */
   private vacate(segments: readonly number[]): void {
     const { entries } = this;
     for (let next = 0, released = 0; next < segments.length;) {

@@ -33,7 +33,7 @@ const HEADER_BYTES = 12;
 const POSITION = 2;
 /** The position of an entry that was freed. */
 const FREED = -1;
-/** In the place of a key's length: no more entries follow in this segment. */
+/** Stored instead of a key's length: no more entries follow in this segment. */
 const END = -1;
 
 const NO_WORDS = new Int32Array(0);
@@ -55,7 +55,7 @@ export class EntrySegments {
   private readonly generations: number[] = [];
 
   constructor(
-    /** The segments by number, as bytes and as words. One that was given back is empty. */
+    /** The segments by number, as bytes and as words. A freed segment is empty. */
     private readonly bytes: Buffer[] = [],
     private readonly words: Int32Array[] = [],
   ) {}
@@ -123,7 +123,7 @@ export class EntrySegments {
     this.words[address >>> SEGMENT_BITS][(address & WORD_MASK) + POSITION] = position;
   }
 
-  /** Prepares another value in the place of one. Returns false if it takes more or fewer words. */
+  /** Prepares to replace a value in place. Returns false if the new one needs more or fewer words. */
   resizeValue(address: number, valueLength: number): boolean {
     const keyLength = this.keyLength(address);
     if (wordsFor(keyLength, valueLength) !== wordsFor(keyLength, this.valueLength(address))) return false;
@@ -150,7 +150,7 @@ export class EntrySegments {
     return true;
   }
 
-  /** The addresses of the entries in the segment of one that were not freed. */
+  /** The addresses of the live entries in the same segment as this address. */
   entriesWith(address: number): number[] {
     const segment = address >>> SEGMENT_BITS;
     const words = this.words[segment];
@@ -172,17 +172,17 @@ export class EntrySegments {
     return copy;
   }
 
-  /** Notes in an entry that has been copied where the copy is. The entry has no position afterwards. */
+  /** Stores a forwarding address in an entry that has been copied. The entry has no position afterwards. */
   forward(address: number, copy: number): void {
     this.setPosition(address, copy);
   }
 
-  /** The address that {@link forward} has noted. */
+  /** The forwarding address that {@link forward} has stored. */
   addressOfCopy(address: number): number {
     return this.positionOf(address);
   }
 
-  /** Gives back the segment of an entry. */
+  /** Frees the segment of an entry. */
   release(address: number): void {
     const segment = address >>> SEGMENT_BITS;
     this.freeSegment(segment);
@@ -204,7 +204,7 @@ export class EntrySegments {
     for (let segment = 0; segment < this.bytes.length; segment++) this.freeSegment(segment);
   }
 
-  /** The present entries, for reading. Later changes do not affect them. */
+  /** The current entries, for reading. Later changes do not affect them. */
   freeze(): EntrySegments {
     this.generation++;
     return new EntrySegments(this.bytes.slice(), this.words.slice());

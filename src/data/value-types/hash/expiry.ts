@@ -23,12 +23,15 @@ export function earliestFieldMs(entry: Entry): number {
   return hasExpiringFields(entry) ? handleOf(entry, HASH).earliestMs : NEVER;
 }
 
-/** MIGRATE sends a key again if it has changed, so it would never finish with a hash whose fields expire all the time. */
+/**
+ * Fields do not expire during a migration: MIGRATE resends a key that has changed, so it would never finish with a hash whose fields keep
+ * expiring.
+ */
 function isMoving(entry: Entry): boolean {
   return entry.keyspace.hooks.isMoving(entry);
 }
 
-/** Whether a command that only reads may delete fields. They are hidden in any case. */
+/** Whether a read-only command may delete expired fields. They are hidden in any case. */
 export function readerMayExpire(entry: Entry): boolean {
   const { expiryMode, expiryPaused } = entry.keyspace;
   return expiryMode === 'delete' && !expiryPaused && !isMoving(entry);
@@ -46,7 +49,7 @@ export function expireNamed(entry: Entry, request: Request, from: number, to: nu
   if (deleted > 0) entry.changed(HEXPIRED, 0);
 }
 
-/** Deletes up to `most` expired fields, and returns their number. The key may be gone afterwards. */
+/** Deletes up to `maxFields` expired fields, and returns their number. The key may be gone afterwards. */
 export function expireEarliest(entry: Entry, most: number): number {
   const hash = handleOf(entry, HASH);
   let deleted = 0;
@@ -60,8 +63,9 @@ export function expireEarliest(entry: Entry, most: number): number {
 }
 
 /**
- * A part of active expiry, on a master whose writes are not paused. A step is a deleted field, or a hash without one.
- * @returns the number of steps; less than `mostSteps` if no expired field is left
+ * Runs a slice of active expiry, on a master whose writes are not paused. A step is one deleted field, or one hash without an expired
+ * field.
+ * @returns the number of steps; less than `maxSteps` if no expired field is left
  */
 export function expireDueFields(database: Database, mostSteps: number): number {
   const { table, keyspace } = database;

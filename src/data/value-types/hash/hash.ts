@@ -1,6 +1,6 @@
 /**
- * The handle of a hash. The packed form has fields and values in turn, in the order in which Redis's listpack has them. The
- * large form is a dictionary. As in Redis, a hash never goes back.
+ * The handle of a hash. The packed form has alternating fields and values, in the order of Redis's listpack. The large form is a
+ * dictionary. As in Redis, a hash never converts back to the packed form.
  *
  * {@link Hash.find}, {@link Hash.next} and {@link Hash.seek} choose the current field. It is valid until the next change.
  *
@@ -203,14 +203,17 @@ export class Hash {
     return true;
   }
 
-  /** Prepares an empty hash for so many fields. In the packed form each of them would be searched among all earlier ones. */
+  /** Prepares an empty hash for `count` fields. In the packed form each of them would be searched among all earlier ones. */
   expect(count: number): void {
     const { value } = this;
     if (count > value.limits.hashMaxListpackEntries) value.setVariant(value.variant | IS_TABLE);
     if ((value.variant & IS_TABLE) !== 0 && count > MOST_LONG_FIELDS) this.enlarge();
   }
 
-  /** Saves the search of {@link set} for the current field. Returns false, without a change, if that is not possible. */
+  /**
+   * Overwrites the current field's value, without the search that {@link set} does. Returns false, without a change, if that is not
+   * possible.
+   */
   overwrite(source: Buffer, start: number, end: number): boolean {
     const { dictionary } = this;
     if (dictionary === null) {
@@ -226,7 +229,7 @@ export class Hash {
   }
 
   /**
-   * Gives the current field an expire time from 1 to {@link LATEST_MS}, or NEVER.
+   * Gives the current field an expire time from 1 to {@link MAX_EXPIRE_TIME_MS}, or NEVER.
    * @param isLoaded fields with equal times keep the order in which they come
    */
   setExpiry(atMs: number, isLoaded = false): void {
@@ -296,7 +299,7 @@ export class Hash {
     growTimed(value, newBytes - oldBytes);
   }
 
-  /** Applies Redis's limits to the encoding, and ours to the form. */
+  /** Applies Redis's limits to the reported encoding, and Vedette's limits to the storage form. Returns whether the hash stays packed. */
   private staysPacked(fieldBytes: number, valueBytes: number, isNew: boolean): boolean {
     const { value } = this;
     const count = isNew ? value.count + 1 : value.count;

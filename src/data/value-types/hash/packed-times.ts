@@ -43,7 +43,7 @@ export function writeTimeBefore(bytes: Buffer, end: number, atMs: number): void 
   viewOf(bytes).setUint16(end - 2, atMs / 2 ** 32, true);
 }
 
-/** Follows a change of the length of the fields that have times. */
+/** Updates the header after the fields with expire times have changed their length. */
 export function growTimed(value: Value, addedBytes: number): void {
   const end = timedEnd(value) + addedBytes;
   if (end > HEAD_BYTES) return viewOf(value.bytes).setInt32(value.start, end, true);
@@ -60,15 +60,15 @@ export function beginTimes(value: Value): number {
 }
 
 /**
- * Gives a field a time or none, and moves it to its place.
- * @param followsEqual the field goes behind others with the same time, not before them
+ * Sets or removes a field's expire time, and moves the field to its sorted position.
+ * @param followsEqual the field goes after others with the same time, not before them
  */
 export function setPackedTime(value: Value, offset: number, atMs: number, followsEqual: boolean): void {
   const oldTimedEnd = timedEnd(value);
   const wasTimed = offset < oldTimedEnd;
   const isTimed = atMs !== NEVER;
   const oldBytes = offsetAfter(value, offset) - offset;
-  // The place is counted as if the field were taken out.
+  // The new offset is computed as if the field had been removed.
   let place = isTimed ? HEAD_BYTES : value.length - oldBytes;
   for (let at = HEAD_BYTES, next = 0; isTimed && at < oldTimedEnd; at = next) {
     next = offsetAfter(value, at);

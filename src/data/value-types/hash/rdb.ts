@@ -88,7 +88,7 @@ function finiteOr(timeMs: number, none: number): number {
   return timeMs === NEVER ? none : timeMs;
 }
 
-/** Expired fields are loaded too. Active expiry deletes them, and so tells the replicas. */
+/** Expired fields are loaded too. Active expiry deletes them, and thereby notifies the replicas. */
 export const loaders: ValueType['loaders'] = {
   [ValueTypeCode.Hash]: (value) => loadPairs(value, (input, hash) => addPair(input, hash, NEVER)),
   [ValueTypeCode.HashListpack]: (value) => loadCompact(value, readListpack, 'Hash listpack', 2),
@@ -178,7 +178,7 @@ function loadListpack(value: Value, input: RdbInput): boolean {
 
 function loadTimedListpack(value: Value, input: RdbInput): boolean {
   const { hashMaxListpackEntries, hashMaxListpackValue } = value.limits;
-  // The earliest time follows from the fields.
+  // Skips the stored earliest time, which follows from the fields.
   input.skip(8);
   const elements = listElements(input.blob());
   if (elements <= 0 || elements % 3 !== 0 || elements > 3 * hashMaxListpackEntries) return false;

@@ -18,7 +18,7 @@ import { distinct } from '../loading.js';
 import type { LoadStep, ValueType } from '../value-type.js';
 import { Hash } from './hash.js';
 
-/** The forms of the names that a hash brings along. */
+/** The forms in which a hash carries its own field names. */
 const NAMES_IN_LISTPACK = 0;
 const NAMES_AS_STRINGS = 1;
 

@@ -1,4 +1,4 @@
-/** The entry of the hash type. */
+/** The type descriptor of hashes. */
 import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import { inGroups, type ValueType } from '../value-type.js';

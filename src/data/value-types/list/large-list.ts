@@ -12,7 +12,7 @@ import { elementEnd, elementStart } from '../packed-elements.js';
 import { ListNode } from './list-node.js';
 import { after, before, framedBytes, removeFromRun, trimRun } from './runs.js';
 
-/** The objects of a list on V8's heap. */
+/** The size of a list's objects on V8's heap. */
 const OWN_BYTES = 256;
 /** A new node has room for this share of the list, within the limits below. */
 const NODE_SHARE = 1 / 4;
@@ -22,7 +22,7 @@ const LARGEST_NODE_BYTES = 64 * 1024;
 const LONG_NODE_BYTES = 16 * 1024;
 const FEWEST_NODE_ELEMENTS = 8;
 const MOST_JOINED_BYTES = 4 * 1024;
-/** These limit the walk to an index. A new node has room for about the first number. */
+/** Limits on the elements per node, which bound the walk to an index. A new node has room for about the first number. */
 export const USUAL_NODE_ELEMENTS = 512;
 const MOST_NODE_ELEMENTS = 1024;
 const LONG_ELEMENT_BYTES = 4096;
@@ -169,7 +169,7 @@ export class LargeList extends LargeValue {
     return Math.max(1, Math.floor(roomBytes / sizeBytes)) * sizeBytes;
   }
 
-  /** Takes nodes out at one end while `visit` returns true, and attaches them again. `visit` may change them. */
+  /** Detaches nodes at one end while `visit` returns true, and attaches them again. `visit` may change them. */
   private rework(atHead: boolean, visit: (node: ListNode) => boolean): void {
     const taken: ListNode[] = [];
     for (let goesOn = true; goesOn && this.nodes.length > 0;) {

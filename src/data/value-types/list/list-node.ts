@@ -10,7 +10,7 @@ import { packedSizeOfBytes } from '../../rdb/listpack-size.js';
 import { copyBytes } from '../../../base/resp/byte-ranges.js';
 import { listpackBytesIn, putElement, type Run } from './runs.js';
 
-/** The object on V8's heap, and its place in the list. */
+/** The size of the node's object on V8's heap, and of its slot in the list. */
 const OWN_BYTES = 112;
 
 export class ListNode implements Run {
@@ -82,7 +82,7 @@ export class ListNode implements Run {
     if (atHead) this.firstNumber -= other.count;
   }
 
-  /** Gives up the spare room. */
+  /** Releases the spare capacity. */
   shrink(): void {
     this.move(this.length, 0);
   }

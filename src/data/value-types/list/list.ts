@@ -44,15 +44,15 @@ const DOLLAR = 36;
 const CRLF = 0x0a0d;
 
 const repacked = allocateBytes(REPACKED_BYTES);
-/** It has room for one more short element with its header. */
+/** A buffer for encoded elements, with room for one more short element and its header. */
 const encoded = allocateBytes(ENCODED_BYTES + 2 * LONGEST_SHORT_ELEMENT);
 
-/** The most bytes in one listpack for a value of `list-max-listpack-size`. */
+/** The maximum bytes in one listpack for a value of `list-max-listpack-size`. */
 export function listpackLimitBytes(setting: number): number {
   return setting < 0 ? 4096 << (Math.min(-setting, 5) - 1) : SAFETY_LIMIT_BYTES;
 }
 
-/** The most elements in one listpack for a value of `list-max-listpack-size`. */
+/** The maximum elements in one listpack for a value of `list-max-listpack-size`. */
 export function listpackLimitCount(setting: number): number {
   return setting < 0 ? Infinity : Math.max(1, setting);
 }
@@ -159,7 +159,7 @@ export class List {
     this.afterRemoval();
   }
 
-  /** Removes so many elements at the head and at the tail. */
+  /** Removes these numbers of elements at the head and at the tail. */
   trim(headCount: number, tailCount: number): void {
     if (headCount > 0) this.trimEnd(true, headCount);
     if (tailCount > 0) this.trimEnd(false, tailCount);
@@ -175,7 +175,7 @@ export class List {
     return removed;
   }
 
-  /** Chooses the encoding from the present size alone, as Redis does after loading. */
+  /** Chooses the encoding from the current size alone, as Redis does after loading. */
   settleEncoding(): void {
     this.value.setVariant(this.fitsListpack(0, 0, 1) ? 0 : IS_QUICKLIST);
   }
@@ -238,8 +238,8 @@ export class List {
   }
 
   /**
-   * Applies Redis's limits to the encoding, and ours to the form, for one more element. As in Redis, the element counts with
-   * the length of its text. Returns the large form.
+   * Applies Redis's limits to the reported encoding, and Vedette's limits to the storage form, for one more element. As in Redis, the
+   * element counts with the length of its text. Returns the large form.
    */
   private prepareGrowth(length: number): LargeList | null {
     const { value } = this;
@@ -272,7 +272,7 @@ export class List {
     copyBytes(repacked, 0, value.bytes, value.start, length);
   }
 
-  /** Whether the list, with some more, is within Redis's limit for a listpack, divided by `divisor`. */
+  /** Whether the list, with the added bytes and elements, is within Redis's limit for a listpack, divided by `divisor`. */
   private fitsListpack(addedBytes: number, addedElements: number, divisor: number): boolean {
     const { value, large } = this;
     const setting = value.limits.listMaxListpackSize;

@@ -8,7 +8,7 @@ import { elementEnd, elementStart, isElement, writeElement } from '../packed-ele
 const LONG = 255;
 const LONG_FRAME_BYTES = 10;
 
-/** The members are those of a Value. */
+/** The fields have the same meaning as in a Value. */
 export interface Run {
   readonly bytes: Buffer;
   readonly start: number;
@@ -34,7 +34,7 @@ export function before(bytes: Buffer, at: number): number {
   return at - (length === LONG ? LONG_FRAME_BYTES + bytes.readUInt32LE(at - 5) : 2 + length);
 }
 
-/** The position in the bytes after so many elements of a run. */
+/** The byte position of the element with this index in a run. */
 export function positionOf({ bytes, start, length, count }: Run, index: number): number {
   const isHeadNearer = 2 * index <= count;
   let at = isHeadNearer ? start : start + length;
@@ -44,8 +44,8 @@ export function positionOf({ bytes, start, length, count }: Run, index: number):
 }
 
 /**
- * Writes an element, in the place of another one if `removedBytes` is not 0.
- * @param at the distance from the start of the run
+ * Writes an element, replacing another one if `removedBytes` is not 0.
+ * @param at the offset from the start of the run
  */
 export function putElement(
   run: Run,

@@ -1,4 +1,4 @@
-/** The entry of the list type. */
+/** The type descriptor of lists. */
 import { DECLINED, PACKED, Word } from '../../kernels/code/areas.js';
 import { kernels, staged, wordOf, workspace } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
@@ -28,9 +28,9 @@ import {
 } from './list.js';
 import type { ListNode } from './list-node.js';
 
-/** Longer lists do not get the nodes that Redis would have, because grouping their elements first would take too long. */
+/** Longer lists are not written with the same nodes that Redis would have, because grouping their elements first would take too long. */
 const MOST_GROUPED_ELEMENTS = 2048;
-/** For the effort of freeing: the elements in a usual node of Redis. */
+/** The number of elements in a typical quicklist node of Redis, to estimate the effort of freeing a list. */
 const NODE_ELEMENTS = 128;
 const BROKEN_QUICKLIST = 'Quicklist integrity check failed.';
 
@@ -156,7 +156,7 @@ function nodeCounts(list: List): number[] {
   const counts: number[] = [];
   let sizeBytes = Infinity;
   while (list.next()) {
-    // A border element gets a plain node, which all servers read.
+    // An element whose back length servers disagree on (`isBorderLength`) gets a plain node, which all servers read.
     const elementBytes = isBorderLength(list.end - list.start)
       ? Infinity
       : packedSizeOfBytes(list.bytes, list.start, list.end);

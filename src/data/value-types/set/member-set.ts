@@ -1,6 +1,6 @@
 /**
- * The handle of a set. The packed form is an intset, or has the members in the order in which Redis's listpack has them. The
- * large form is a dictionary. As in Redis, a set never goes back.
+ * The handle of a set. The packed form is an intset, or has the members in the order of Redis's listpack. The large form is a dictionary.
+ * As in Redis, a set never converts back to the packed form.
  *
  * {@link MemberSet.next} and {@link MemberSet.seek} choose the current member. It is valid until the next change.
  */
@@ -27,7 +27,7 @@ export class MemberSet {
   end = 0;
   /** The position of the current member. */
   private position = -1;
-  /** Has the current member of an intset as text. */
+  /** Holds the current member of an intset as text. */
   private digits = NO_BYTES;
 
   constructor(readonly value: Value) {}
@@ -156,7 +156,7 @@ export class MemberSet {
     return this.value.large as ByteDictionary | null;
   }
 
-  /** The position in an intset, otherwise that in the bytes. It is negative for a missing member. */
+  /** The index of a member in an intset, otherwise its byte position. It is negative for a missing member. */
   private findPacked(member: Buffer, start: number, end: number): number {
     const { value } = this;
     if (value.variant === IS_INTSET) {
@@ -164,7 +164,7 @@ export class MemberSet {
       return integer === null ? -1 : findInteger(value, integer);
     }
     const { bytes, end: limit } = value;
-    // Members mostly differ in their last byte. That of an empty member is its length.
+    // The last byte is compared first, because members mostly differ there. For an empty member that byte is its length.
     const last = start === end ? 0 : member[end - 1];
     for (let at = value.start; at < limit;) {
       const next = elementEnd(bytes, at);
@@ -192,7 +192,7 @@ export class MemberSet {
     integers.free();
   }
 
-  /** Applies Redis's limits to the encoding, and ours to the form, for one more member. */
+  /** Applies Redis's limits to the reported encoding, and Vedette's limits to the storage form, for one more member. */
   private staysPacked(memberBytes: number): boolean {
     const { value } = this;
     if (value.variant !== IS_TABLE) {

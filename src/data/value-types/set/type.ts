@@ -1,4 +1,4 @@
-/** The entry of the set type. */
+/** The type descriptor of sets. */
 import { DECLINED, LONGEST_STRING, PACKED } from '../../kernels/code/areas.js';
 import { kernels, staged, workspace } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
@@ -126,7 +126,7 @@ function loadMember(set: MemberSet, member: ByteRange): boolean {
   return address !== NO_ENTRY;
 }
 
-/** Before version 11 a snapshot has a small set member by member. */
+/** Before RDB version 11 a snapshot stores a small set member by member. */
 function loadFewMembers(value: Value, input: RdbInput): boolean {
   const { setMaxListpackEntries, setMaxListpackValue } = value.limits;
   const count = input.lengthOf();

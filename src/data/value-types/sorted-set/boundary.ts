@@ -1,4 +1,4 @@
-/** A place in the order of a sorted set, which is by score and then by member. Searches count the members before it. */
+/** A boundary in the order of a sorted set, which is by score and then by member. Searches count the members before it. */
 import { compareRanges } from '../../../base/resp/byte-ranges.js';
 
 class Boundary {
@@ -24,7 +24,7 @@ class Boundary {
     return this;
   }
 
-  /** Lets go of the member, so that its buffer does not stay in memory. */
+  /** Drops the reference to the member, so that its buffer does not stay in memory. */
   clear(): void {
     this.bytes = null;
   }

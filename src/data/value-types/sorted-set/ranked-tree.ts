@@ -24,23 +24,26 @@ export const SLOTS = 128;
 /** Two neighbours are joined when one has at most SPARSE slots in use and both together at most ROOMY. */
 const SPARSE = SLOTS / 4;
 const ROOMY = (SLOTS * 3) / 4;
-/** A split at an end of the set gives the new end so many slots. With one, adding and popping in turn would split each time. */
+/**
+ * A split at either end of the set gives the new outer leaf this many slots. With only one, alternating adds and pops would split each
+ * time.
+ */
 const END_SLOTS = 8;
-/** The members of a leaf that is added as a whole. */
+/** The number of members in a leaf that is bulk-loaded. */
 export const LOADED_SLOTS = SLOTS - END_SLOTS;
 /** A slot has a score and an address. */
 const SLOT_BYTES = 12;
 const ADDRESS_OFFSET = 8;
-/** Up to so many slots a loop moves them faster than a call into C++. */
+/** Up to this many slots, a loop moves them faster than a call into C++. */
 const MOST_SLOTS_IN_LOOP = 12;
-/** The block, the node's object and its places in the parent. */
+/** The memory of a node: its block, its object and its slots in the parent. */
 const NODE_BYTES = SLOTS * SLOT_BYTES + BLOCK_OVERHEAD_BYTES + 160;
-/** A visit of a node takes about as long as copying so many bytes. */
+/** A visit of a node takes about as long as copying this many bytes. */
 const VISIT_COST_BYTES = 1024;
 /** The generation of a frozen tree, which no node has. */
 const FROZEN = -1;
 
-/** The slots of a leaf are members. Those of a branch are the first members below its children. */
+/** A node of the tree. The slots of a leaf are members. The slots of a branch are the first members below its children. */
 class Node {
   block = allocateBlock(SLOTS * SLOT_BYTES);
   view = viewOf(this.block);
@@ -146,7 +149,7 @@ class Node {
     return low;
   }
 
-  /** Follows a child that has gained or lost members at a rank of this node. */
+  /** Updates the counts after a child has gained or lost members at a rank of this node. */
   update(child: number, rank: number, addedMembers: number): void {
     const { ends, count } = this;
     for (let i = child; i < count; i++) ends[i] += addedMembers;
@@ -167,7 +170,7 @@ class Node {
 
 export class RankedTree {
   sizeBytes = NODE_BYTES;
-  /** The leaf that {@link addressAt} found last, and the rank of its first member. A change forgets it. */
+  /** The leaf that {@link addressAt} found last, and the rank of its first member. Any change clears this cache. */
   private leaf: Node | null = null;
   private leafRank = 0;
   /** The number of times in a row that the wanted rank was just beyond that leaf. */
@@ -272,13 +275,13 @@ export class RankedTree {
     return count;
   }
 
-  /** The present order, for reading. @param entries the frozen members */
+  /** The current order, for reading. @param entries the frozen members */
   freeze(entries: EntrySegments): RankedTree {
     this.generation++;
     return new RankedTree(entries, this.root, FROZEN);
   }
 
-  /** A large tree takes many slices, so each one goes on after the branches that are done. */
+  /** A large tree takes many time slices, so each slice resumes after the branches that are done. */
   relocate(node = this.root): void {
     if (node.relocatedInRound === blockCounts.round) return;
     const block = relocateBlock(node.block);
@@ -306,7 +309,7 @@ export class RankedTree {
     }
     const isNeighbour = leaf !== null && (rank === leafRank - 1 || rank === leafRank + leaf.count);
     this.walkedLeaves = isNeighbour ? this.walkedLeaves + 1 : 0;
-    // In a long range the processor waits for all members of a leaf at once.
+    // In a long range all members of a leaf are prefetched, so that their cache misses overlap.
     if (this.walkedLeaves > 1)
       for (let slot = 0; slot < node.count; slot++) this.entries.touch(node.addressAt(slot));
     return (this.leaf = node);
@@ -365,7 +368,7 @@ export class RankedTree {
     return this.adopt(branch, 0, right);
   }
 
-  /** Adds the new right neighbour of a child, if there is one. Returns that of the branch, if it has become full. */
+  /** Adds the new right neighbour of a child, if there is one. Returns the branch's own new right neighbour, if the branch had to split. */
   private adopt(branch: Node, child: number, right: Node | null): Node | null {
     if (right !== null) {
       branch.addChild(child + 1, right, branch.ends[child]);

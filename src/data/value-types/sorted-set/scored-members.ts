@@ -8,7 +8,7 @@ import { searched } from './boundary.js';
 import { LOADED_SLOTS, RankedTree, SLOTS } from './ranked-tree.js';
 
 const SCORE_BYTES = 8;
-/** A search for one member in the order takes about as long as a visit of so many. */
+/** A search for one member in the tree takes about as long as visiting this many members. */
 const VISITS_PER_SEARCH = 32;
 
 const removed = new Int32Array(SLOTS);
@@ -16,7 +16,7 @@ const removed = new Int32Array(SLOTS);
 export class ScoredMembers extends LargeValue {
   readonly dictionary: ByteDictionary;
   readonly order: RankedTree;
-  /** The newest members of the dictionary that {@link load} has not added to the order yet. */
+  /** The number of the dictionary's newest members that {@link load} has not added to the tree yet. */
   private unordered = 0;
 
   /** @param original makes this a frozen value with the same content */
@@ -53,7 +53,7 @@ export class ScoredMembers extends LargeValue {
     return viewOf(entries.bytesOf(address)).getFloat64(entries.valueStart(address), true);
   }
 
-  /** The rank of a member. With another score: the number of members before that place, which may include this one. */
+  /** The rank of a member. With another score: the number of members that sort before that position, which may include this one. */
   rankOf(address: number, score = this.scoreOf(address)): number {
     const { entries } = this.dictionary;
     const bytes = entries.bytesOf(address);
@@ -127,7 +127,7 @@ export class ScoredMembers extends LargeValue {
     this.dictionary.removeEntry(address);
   }
 
-  /** Removes so many members from a rank on. They must exist. */
+  /** Removes `count` members from a rank on. They must exist. */
   remove(rank: number, count: number): void {
     this.dictionary.beginRemoval();
     for (let left = count; left > 0;) {
@@ -138,7 +138,7 @@ export class ScoredMembers extends LargeValue {
     this.dictionary.endRemoval();
   }
 
-  /** A copy without so many members from a rank on. The others keep their order in the dictionary. */
+  /** A copy without `count` members from a rank on. The others keep their order in the dictionary. */
   without(rank: number, count: number): ScoredMembers {
     const { dictionary, order } = this;
     const { entries } = dictionary;
@@ -173,7 +173,7 @@ export class ScoredMembers extends LargeValue {
     return copy;
   }
 
-  /** The frozen value has the members by rank, but finds none by its bytes. */
+  /** The frozen value has the members by rank, but cannot look them up by their bytes. */
   freeze(): ScoredMembers {
     return new ScoredMembers(this.hashSeed, this);
   }

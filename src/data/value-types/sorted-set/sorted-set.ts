@@ -1,9 +1,9 @@
 /**
- * The handle of a sorted set. The packed form has members and scores in turn, in their order. The large form is
- * {@link ScoredMembers}. As in Redis, a sorted set never goes back.
+ * The handle of a sorted set. The packed form has alternating members and scores, in sorted order. The large form is {@link ScoredMembers}.
+ * As in Redis, a sorted set never converts back to the packed form.
  *
- * Every range is an interval of ranks, which {@link SortedSet.countBefore} gives. {@link SortedSet.find} and the `seek`
- * methods choose the current member. It is valid until the next change.
+ * Every range is an interval of ranks, which {@link SortedSet.countBefore} gives. {@link SortedSet.find} and the `seek` methods choose the
+ * current member. It is valid until the next change.
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
@@ -111,7 +111,7 @@ export class SortedSet {
     this.score = large.scoreOf(address);
   }
 
-  /** Chooses Redis's encoding for so many members, of which the longest has so many bytes. */
+  /** Chooses Redis's encoding for `count` members, the longest of which has the given length. */
   expect(count: number, longestBytes: number): void {
     const { value } = this;
     if (value.variant === IS_SKIP_LIST) return;
@@ -137,7 +137,7 @@ export class SortedSet {
     this.insertPacked(at - value.start, member, start, end, stored);
   }
 
-  /** Fills an empty set with so many members from a rank on. They must be distinct, and in the order of a sorted set. */
+  /** Fills an empty set with `count` members from a rank on. They must be distinct, and in the order of a sorted set. */
   fill(source: Ranked, rank: number, count: number, longestBytes: number): void {
     this.expect(count, longestBytes);
     if (count > MOST_PACKED_MEMBERS) return this.fillLarge(source, rank, count);
@@ -147,7 +147,7 @@ export class SortedSet {
     }
   }
 
-  /** It begins with the greatest member, as a snapshot does, which takes no search. */
+  /** Starts with the greatest member, as a snapshot does, because that order needs no search. */
   private fillLarge(source: Ranked, rank: number, count: number): void {
     const large = this.enlarge();
     large.expect(count);
@@ -158,7 +158,7 @@ export class SortedSet {
     large.endLoad();
   }
 
-  /** Prepares an empty set for so many calls of {@link load}. */
+  /** Prepares an empty set for `count` calls of {@link load}. */
   expectLoad(count: number): void {
     this.expect(count, 0);
     if (count > MOST_PACKED_MEMBERS) this.enlarge();
@@ -201,7 +201,7 @@ export class SortedSet {
     else value.splice(found - value.start, pairEnd(value.bytes, found) - found, 0, -1);
   }
 
-  /** Removes so many members from a rank on. They must exist. */
+  /** Removes `count` members from a rank on. They must exist. */
   removeRange(rank: number, count: number): void {
     const { value, large } = this;
     if (large === null) {

@@ -1,4 +1,4 @@
-/** The entry of the sorted set type. */
+/** The type descriptor of sorted sets. */
 import { kernels, staged } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readListpack, readZiplist } from '../../rdb/compact-encodings.js';
@@ -15,7 +15,7 @@ import { compact, distinct, fillPacked, limitForKernel, listElements } from '../
 import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
 import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
 
-/** In the oldest form a score is text, and these lengths stand for other values. */
+/** In the oldest RDB form a score is text, and these lengths stand for NaN and the infinities. */
 const SCORES_BY_LENGTH: Partial<Record<number, number>> = { 253: NaN, 254: Infinity, 255: -Infinity };
 
 const NAN_SCORE = 'Zset with NAN score detected';

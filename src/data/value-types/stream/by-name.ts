@@ -2,14 +2,17 @@
 import { BytesMap } from '../../../base/resp/bytes-map.js';
 import type { Request } from '../../../base/resp/request.js';
 
-/** The object of a consumer or producer with its place in the map, on V8's heap. */
+/** The size of a consumer's or producer's object with its map entry, on V8's heap. */
 export const NAMED_ITEM_BYTES = 192;
 /** Up to this number a sorted list is faster than a map, and much smaller. */
 const MOST_LISTED = 8;
 const NO_ITEMS: readonly never[] = [];
 
 export class ByName<Item extends { readonly name: string }> {
-  /** A change replaces the list, so a loop over it may remove items. Beside a map it is made when it is needed. */
+  /**
+   * The items sorted by name. A change replaces the list, so a loop over it may remove items. If there is a map, the list is built on
+   * demand.
+   */
   private sorted: readonly Item[] | null = NO_ITEMS;
   private map: BytesMap<Item> | null = null;
 

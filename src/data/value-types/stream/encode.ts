@@ -133,7 +133,7 @@ function* encodePending({ pending }: Group, of: Consumer | null, output: RdbOutp
       writeCounter(output, deliveryCount);
     }
     if (!output.endsStep()) continue;
-    // Commands choose other entries during the pause.
+    // The id is copied, because commands may select other entries during the pause.
     const written = new StreamId().set(id);
     yield;
     pending.find(written);

@@ -11,8 +11,8 @@ import { Stream } from './stream.js';
 const ROUND_INTERVAL_MS = 1000;
 
 /**
- * A part of active expiry. A step is a stream, a producer or a message id.
- * @returns the number of steps; less than `mostSteps` if no stream is due
+ * Runs a slice of active expiry. A step is one stream, producer or message id.
+ * @returns the number of steps; less than `maxSteps` if no stream is due
  */
 export function expireDueProducers(database: Database, mostSteps: number): number {
   const { table, keyspace } = database;

@@ -6,7 +6,7 @@ import type { Group } from './groups/group.js';
 import type { Producers } from './producers.js';
 import { StreamId } from './stream-id.js';
 
-/** The objects of a stream and of a chunk on V8's heap. */
+/** The size of the objects of a stream and of a chunk on V8's heap. */
 const OWN_BYTES = 384;
 const CHUNK_OBJECT_BYTES = 160;
 

@@ -132,7 +132,7 @@ function countAt(elements: CompactElements, index: number): number {
   return count >= 0 && count <= elements.length ? count | 0 : corrupt(BROKEN_NODE);
 }
 
-/** Sets `id` from its two differences. Mostly they change only the low words. */
+/** Sets `id` from its two deltas, which usually change only the low words. */
 function readId(baseId: StreamId, elements: CompactElements, index: number): void {
   if (index + 1 >= elements.length) corrupt(BROKEN_NODE);
   const msLow = (baseId.msLow >>> 0) + elements.safeIntegerAt(index);

@@ -15,12 +15,12 @@ import { ID_BYTES, StreamId } from './stream-id.js';
 export const LONGEST_DURATION_SECONDS = 86_400;
 export const MOST_IDS_PER_PRODUCER = 10_000;
 const NUMBER_BYTES = 8;
-/** The objects of a queue on V8's heap. */
+/** The size of a queue's objects on V8's heap. */
 const QUEUE_OBJECT_BYTES = 160;
 
 export interface Producer {
   readonly name: string;
-  /** Stands for the producer in the index. */
+  /** Identifies the producer in the index. */
   readonly number: number;
   /** From {@link head} on, the oldest first: each message id as a packed element, followed by the id of its entry. */
   readonly queue: DetachedValue;
@@ -37,7 +37,7 @@ export class Producers {
   /** The counters of XINFO STREAM. */
   idsAdded = 0;
   duplicates = 0;
-  /** The stream follows the directives while it has no limits of its own. */
+  /** The stream's own limits. While this is null, the stream follows the directives. */
   private own: { readonly durationSeconds: number; readonly maxSize: number } | null = null;
   /** The ids of entries by the number of the producer and the message id. */
   private index: ByteDictionary | null = null;
@@ -119,7 +119,7 @@ export class Producers {
     return count - queue.count;
   }
 
-  /** Continues a round over all producers, for about so many producers and ids. Returns the work that is left over. */
+  /** Continues a round over all producers, for about `work` producers and ids. Returns the unused work. */
   expire(nowMs: number, work: number): number {
     const unvisited = (this.unvisited ??= this.byName.values()[Symbol.iterator]());
     for (let left = work; left > 0; left--) {

@@ -1,4 +1,6 @@
-/** The end of a large stream at one moment. Later appends can be taken back with it, and unlike freezing it takes constant time. */
+/**
+ * Records the end of a large stream at one point in time. Later appends can be undone with it, and unlike freezing it takes constant time.
+ */
 import type { DetachedValue, Value } from '../../keyspace/value.js';
 import { Head, Node, nodeBefore, setNodeSize, setWord, wordIn } from './entries/layout.js';
 import { LargeStream } from './large-stream.js';
@@ -9,11 +11,11 @@ export class StreamEnd {
   private readonly entryCount: number;
   private readonly nodeCount: number;
   private readonly chunkCount: number;
-  /** Of the last chunk. */
+  /** The size of the last chunk. */
   private readonly chunkBytes: number;
   private readonly chunkEntries: number;
   private readonly chunkNodes: number;
-  /** Of the last node. An append changes only its header and its trailer. */
+  /** The size of the last node. An append changes only the node's header and trailer, and adds bytes. */
   private readonly nodeBytes: number;
   private readonly nodeHeader: string;
 
@@ -33,7 +35,10 @@ export class StreamEnd {
     this.nodeHeader = bytes.latin1Slice(node, node + Node.HeaderBytes);
   }
 
-  /** The caller frees the result. @param stream has changed only by appends since this end was taken */
+  /**
+   * Returns the stream as it was at the checkpoint. The caller frees the result.
+   * @param stream has changed only by appends since the checkpoint
+   */
   truncatedCopyOf(stream: Value): DetachedValue {
     const copy = stream.copy();
     const large = largeOf(copy);

@@ -15,7 +15,7 @@ export const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 export const WORD = 0x1_0000_0000;
 /** The bits of the high word of a safe integer. */
 const SAFE_HIGH_BITS = 21;
-/** Redis reads no longer text as an id. */
+/** The maximum length of a text that Redis parses as a stream id. */
 const LONGEST_ID = 127;
 const DASH = 45;
 const ZERO = 48;
@@ -137,7 +137,7 @@ export class StreamId {
   }
 }
 
-/** Nobody may change these two. */
+/** The minimum and maximum ids. They must never be changed. */
 export const MIN_ID = new StreamId();
 export const MAX_ID = new StreamId().setParts(UINT64_MAX, UINT64_MAX);
 

@@ -1,6 +1,6 @@
 /**
- * The handle of a stream. A short stream without groups and producers is packed: the value is its only chunk (see
- * entries/layout.ts). Any other one is a {@link LargeStream}, and never goes back. A stream may be empty.
+ * The handle of a stream. A short stream without groups and producers is packed: the value is its only chunk (see entries/layout.ts). Any
+ * other stream is a {@link LargeStream}, and never converts back. A stream may be empty.
  *
  * The ids that the getters return must not be changed, and are valid until the stream changes.
  */
@@ -99,7 +99,7 @@ export class Stream {
     return large.producers?.isInUse === true ? 'stream-producers' : null;
   }
 
-  /** Must follow each change of pending entries or producers. */
+  /** Must be called after each change of pending entries or producers. */
   updateVariant(): void {
     const variant = this.extension === null ? 0 : HAS_EXTENSION;
     if (variant !== this.value.variant) this.value.setVariant(variant);
@@ -271,7 +271,7 @@ export class Stream {
     const { chunks } = large;
     const chunk = new DetachedValue(TypeCode.Stream, this.value.limits);
     const full = chunks[chunks.length - 1];
-    // The copy has no spare room. A chunk with a long entry has little anyway.
+    // The copy has no spare capacity. A chunk with a long entry has little anyway.
     if (full.length < 2 * FULL_CHUNK_BYTES) {
       const tight = (chunks[chunks.length - 1] = full.copy());
       large.partBytes += tight.sizeBytes - full.sizeBytes;

@@ -1,4 +1,4 @@
-/** The entry of the stream type. */
+/** The type descriptor of streams. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';

@@ -1,4 +1,4 @@
-/** The entry of the string type. Its handle is the value itself; string.ts has the operations. */
+/** The type descriptor of strings. Its handle is the value itself; string.ts has the operations. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
@@ -10,9 +10,9 @@ import { int64Of, StringVariant, textOf } from './string.js';
 /** Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT. */
 const EMBEDDED_LENGTH = 44;
 const LONGEST_AT_ONCE_BYTES = 64 * 1024;
-/** A longer string goes to a log in pieces: it may be too long for an argument, and each copy of it takes memory. */
+/** A longer string goes to the AOF in pieces: it may be too long for an argument, and each copy of it takes memory. */
 const LARGEST_PIECE_BYTES = 16 * 1024 * 1024;
-/** While a long string arrives, its memory grows by this factor, and not at once to the length that a header announces. */
+/** While a long string arrives, its memory grows by this factor, rather than immediately to the length that a header announces. */
 const GROWTH = 4;
 
 const loaded = new ByteRange();
@@ -80,7 +80,7 @@ function load(value: Value): LoadStep {
   };
 }
 
-/** Of several pieces the last one comes first, so that the string gets its full length at once. */
+/** The last piece is written first, so that the string gets its full length immediately. */
 export function* stringCommands(
   key: string,
   value: Value,

@@ -43,7 +43,7 @@ export const bitFieldCommands = [
 /** The rule for a result that does not fit its field. */
 type Overflow = 'wrap' | 'sat' | 'fail';
 
-/** Wider fields, and operands beyond {@link GREATEST_NARROW_OPERAND}, are computed with bigints. */
+/** Wider fields, and operands beyond {@link MAX_NARROW_OPERAND}, are computed with bigints. */
 const MOST_NARROW_BITS = 32;
 const GREATEST_NARROW_OPERAND = 2 ** 52;
 
@@ -64,7 +64,7 @@ function argumentsOf(request: Request, index: number): number {
   return request.isWord(index, 'overflow') ? 2 : NaN;
 }
 
-/** Reads the operation at an index into {@link operation}. Returns its number of arguments; NaN after an error. */
+/** Reads the operation at an index into {@link operation}. Returns its number of arguments; NaN after an error reply. */
 function parse(client: Client, request: Request, index: number): number {
   const count = argumentsOf(request, index);
   if (!(index + count <= request.count)) return refuse(client, SYNTAX_ERROR);

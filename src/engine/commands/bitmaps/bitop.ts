@@ -52,7 +52,7 @@ interface Source {
   readonly length: number;
 }
 
-/** The pieces on the stage. A kernel may write a few bytes beyond each. */
+/** The distance between the pieces in the kernels' staging area. A kernel may write a few bytes beyond each piece. */
 const PIECE_DISTANCE = PIECE_BYTES + 64;
 const RESULT = STAGE;
 const SOURCE = RESULT + PIECE_DISTANCE;
@@ -84,7 +84,7 @@ function bitop(client: Client, request: Request): void {
   // The newer operations also propagate their result.
   if (!mayTake(client, length * (isClassic ? 1 : COPIES_OF_NEWER_OPERATIONS))) return;
   const result = new DetachedValue(TypeCode.String, database.keyspace.limits);
-  // A running snapshot uses the stage to save the old value, so that comes first.
+  // A running snapshot uses the staging area to save the old value, so the key is prepared first.
   const target = database.at(request, 2).forWrite();
   if (length > 0) {
     compute(operation, sources, length, result);
@@ -117,7 +117,10 @@ function compute(operation: Operation, sources: Source[], length: number, result
   }
 }
 
-/** One further source of zeros has the same effect as many. So many short sources cost nothing beside a long one. */
+/**
+ * Drops the sources that have ended, because one source of zeros has the same effect as many. So many short sources cost nothing next to a
+ * long one.
+ */
 function dropEnded(sources: Source[], offset: number): void {
   let kept = 1;
   let hasEnded = false;

@@ -26,7 +26,7 @@ const scans = commandsWith({
 const UNIT = '[unit<BYTE|BIT>^7.0.0]';
 /** BITPOS compares longer stretches with this many zeros or ones in one call. */
 const STRETCH_BYTES = 1024;
-/** When it has skipped so many bytes, it compares the following ones with these. */
+/** After skipping this many bytes, BITPOS compares the following bytes with the skipped ones. */
 const LONG_STRETCH_BYTES = 128 * STRETCH_BYTES;
 const STRETCHES = [allocateBytes(STRETCH_BYTES).fill(0xff), allocateBytes(STRETCH_BYTES).fill(0)];
 
@@ -74,7 +74,7 @@ function getbit(client: Client, request: Request): void {
   if (value !== null) client.reply.integer(readBits(value, offset, 1));
 }
 
-/** The bits in a unit of a range, from an optional argument; NaN after an error. */
+/** The bits in a unit of a range, from an optional argument; NaN after an error reply. */
 function unitAt(client: Client, request: Request, index: number): number {
   if (index >= request.count || request.isWord(index, 'byte')) return 8;
   if (request.isWord(index, 'bit')) return 1;

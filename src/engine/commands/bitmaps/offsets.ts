@@ -1,4 +1,4 @@
-/** Bit offsets in arguments, and the bits at an offset. Offsets go beyond 2^32, so no shift finds their byte. */
+/** Bit offsets in arguments, and the bits at an offset. Offsets go beyond 2^32, so their byte cannot be found with a shift. */
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import type { Value } from '../../../data/keyspace/value.js';
 import { integerIn } from '../../../base/resp/number-bytes.js';
@@ -12,7 +12,7 @@ export const PIECE_BYTES = 8 * 1024;
 export const SETBIT = keyEvent('String', 'setbit');
 
 /**
- * An offset; NaN after an error.
+ * An offset; NaN after an error reply.
  * @param fieldBits the unit of the form `#3`; 0 for commands without that form
  */
 export function bitOffsetAt(client: Client, request: Request, index: number, fieldBits = 0): number {

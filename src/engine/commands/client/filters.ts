@@ -27,7 +27,7 @@ function textFilter(textOf: (client: Client) => string): FilterReader {
   return (value) => (client) => textOf(client) === value;
 }
 
-/** Selects the clients for which at least so many seconds have passed since a moment. */
+/** Selects the clients for which at least the given number of seconds has passed since a point in time. */
 function ageFilter(sinceMs: (client: Client) => number): FilterReader {
   return (value, { server }, name) => {
     const seconds = parseInteger(value);

@@ -22,7 +22,7 @@ export function listClients(client: Client, request: Request): void {
 function selectedClients(client: Client, args: string[]): Client[] | string {
   const { clients } = client.server;
   if (args.length > 3 && isWord(args[2], 'id') && !args.slice(3).some(isFilterName)) {
-    // Redis lists these in the order of the ids.
+    // With the ID option, Redis lists the clients in the order of the ids.
     const selected: Client[] = [];
     for (const text of args.slice(3)) {
       const id = parseInteger(text);
@@ -41,7 +41,10 @@ function visibleClients(viewer: Client, args: readonly string[]): Client[] {
   return [...viewer.server.clients.all()].filter((other) => sees(viewer, other, isNamed));
 }
 
-/** Of a group's own connections an operator sees only those of replication, when a filter names their type, id or address. */
+/**
+ * A group's internal connections are hidden. An operator sees only those of replication, and only when a filter names their type, id or
+ * address.
+ */
 function sees(viewer: Client, other: Client, isNamed: boolean): boolean {
   if (viewer.isHidden || !viewer.server.clients.ownTraffic.has(other)) return true;
   return isNamed && (other.kind === 'replica' || other.kind === 'master');
@@ -62,7 +65,7 @@ export function killClients(client: Client, request: Request): void {
     client.reply.error(matches);
     return;
   }
-  // Sentinels disconnect all clients of a type so that they look for the master again. A proxy does that for its clients.
+  // Sentinels disconnect all clients of a type so that they look up the master again. A proxy does that lookup for its clients.
   const isByType = args.every((word, at) => at < 2 || at % 2 === 1 || /^(?:type|skipme)$/i.test(word));
   let killed = 0;
   const { clients } = client.server;

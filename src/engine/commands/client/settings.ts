@@ -113,7 +113,7 @@ export function pauseClients(client: Client, request: Request): void {
   reply.ok();
 }
 
-/** A group that must serve without an operator may be unable to spare a paused server, so the pause has to end. */
+/** The maximum duration of CLIENT PAUSE. A self-managing group may be unable to do without a paused server, so the pause has to end. */
 function longestPauseMs({ server }: Client): number {
   const { values } = server.config;
   const isServedNode = server.mode === 'cluster' && server.administration !== null;

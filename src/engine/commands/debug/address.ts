@@ -12,7 +12,7 @@ const BASE = 0x7f0000000000;
 
 export function addressOfValue(entry: Entry): string {
   const encoding = typeOf(entry).encoding(entry);
-  // Redis changes all values in place but embedded strings.
+  // Redis changes all values in place except embedded strings.
   const content = encoding === 'embstr' ? textOf(entry) : encoding;
   const { hashSeed } = entry.limits;
   return (BASE + ((hashKey(entry.key, hashSeed) + hashKey(content, hashSeed)) >>> 0) * 16).toString(16);

@@ -25,7 +25,7 @@ const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 
 interface Subcommand {
-  /** The least and the greatest number of arguments after the subcommand's name. */
+  /** The minimum and the maximum number of arguments after the subcommand's name. */
   readonly from: number;
   readonly to: number;
   readonly usage: string;
@@ -125,7 +125,7 @@ function hashTableStatisticsOfKey({ reply, database }: Client, request: Request)
   );
 }
 
-/** Redis prints the bytes of its listpack. The packed form here is another one, so the log gets the content. */
+/** Redis prints the bytes of its listpack. Vedette's packed form is different, so the server log gets the content instead. */
 function logListpack({ reply, server, database }: Client, request: Request): void {
   const entry = database.at(request, 2).forPeek();
   if (!entry.exists) return reply.error(NO_SUCH_KEY);

@@ -32,7 +32,7 @@ export const databaseCommands = [
   changes(`flushall ${FLUSH_OPTION}`, -1, '1.0.0', 'Deletes all keys of all databases.', flushall, FLUSHES),
 ];
 
-/** The database whose number is an argument; null after an error. */
+/** The database whose number is an argument; null after an error reply. */
 export function databaseAt(client: Client, request: Request, index: number): Database | null {
   const number = integerInRange(client, request.text(index), INT_MIN, INT_MAX);
   const { databases } = client.server.keyspace;
@@ -74,7 +74,7 @@ function flushall(client: Client, request: Request): void {
   if (flush(client, request, keyspace.databases)) for (const listener of flushAllListeners) listener();
 }
 
-/** Returns false after an error. SYNC and ASYNC act the same, because dropping a table takes constant time. */
+/** Returns false after an error reply. SYNC and ASYNC act the same, because dropping a table takes constant time. */
 function flush(client: Client, request: Request, databases: readonly Database[]): boolean {
   const { count } = request;
   if (count > 2 || (count === 2 && !request.isWord(1, 'sync') && !request.isWord(1, 'async'))) {
@@ -87,7 +87,7 @@ function flush(client: Client, request: Request, databases: readonly Database[])
     blocking.databaseReplaced(database);
   }
   tracking.flushed();
-  // Also when no key was deleted, because a replica may have keys that the master has not.
+  // Propagated even if no key was deleted, because a replica may have keys that the master lacks.
   dispatcher.propagateAs(client, count)?.text(request.text(0)).copy(request, 1, count);
   client.reply.ok();
   return true;

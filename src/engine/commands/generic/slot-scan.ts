@@ -1,11 +1,12 @@
 /**
- * `SCAN SLOTS slot place visited [options]`, which only a cluster's proxy can send. It lists keys in the order of their slots, so a scan goes on
- * wherever a slot is. The reply has the next slot, place and visited count, and the keys. A node redirects it like a command with keys.
+ * `SCAN SLOTS slot cursor visited [options]`, which only a cluster's proxy can send. It lists keys in the order of their slots, so a scan
+ * continues on whichever node has the slot. The reply has the next slot, cursor and visited count, and the keys. A node redirects it like a
+ * command with keys.
  *
- * A place is 0 at the start of a slot. Inside a slot it has a position and the tag of the process for which that holds. A slot that moves key
- * by key has two passes: first at its owner, and then at its target.
+ * The cursor is 0 at the start of a slot. Inside a slot it has a position and the tag of the process for which that position is valid. A
+ * slot that migrates key by key is scanned in two passes: first on its owner, and then on its target.
  *
- * A slot begins again at each other process, with steps of twice the size. So the scan ends however often the slot moves.
+ * On a different process the slot's scan restarts, with steps of twice the size. So the scan ends however often the slot moves.
  */
 import { Entry } from '../../../data/keyspace/entry.js';
 import { POSITION_COUNT, walkSlot } from '../../../data/keyspace/slot-walk.js';
@@ -23,7 +24,7 @@ export const FIRST_OPTION = 5;
 
 interface Step {
   readonly position: number;
-  /** See `walkSlot`. It is 0 in the place at the start of a slot. */
+  /** See `walkSlot`. It is 0 in the cursor at the start of a slot. */
   readonly stride: number;
 }
 
@@ -35,7 +36,7 @@ interface Place extends Step {
   readonly tag: number;
 }
 
-/** Writes the reply up to its keys, or an error. Returns false after an error. @param visit called before anything is written */
+/** Writes the reply up to its keys, or an error. Returns false after an error reply. @param visit called before anything is written */
 export function scanSlots(
   client: Client,
   request: Request,
@@ -97,7 +98,7 @@ export function scanSlots(
   return true;
 }
 
-/** The step with which this process goes on. A target that has become the owner goes on with its pass. */
+/** The step with which this process continues. A target that has become the owner continues its pass. */
 function startOf(
   { isSecondPass, tag, position, stride }: Place,
   state: SlotState,

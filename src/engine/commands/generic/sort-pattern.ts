@@ -19,7 +19,7 @@ const SPECIAL = /[*?[\\]/;
 const key = new ByteRange();
 
 export class SortPattern {
-  /** A look-up has found a field that has expired. A replica would see that field. */
+  /** Set when a lookup has found an expired field, which a replica would still see. */
   hasHiddenField = false;
   private readonly isElement: boolean;
   /** Positions in the buffer: of the pattern, of its asterisk (or -1), and of the end of its key. */
@@ -78,8 +78,8 @@ export class SortPattern {
 }
 
 /**
- * The pattern in an argument; null after an error. Its keys are not among the command's declared keys, so neither the
- * cluster's gate nor the ACL rules have checked them.
+ * The pattern in an argument; null after an error reply. Its keys are not among the command's declared keys, so neither the cluster's gate
+ * nor the ACL rules have checked them.
  */
 export function patternAt(
   client: Client,

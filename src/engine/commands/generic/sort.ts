@@ -31,7 +31,7 @@ const SORTSTORE = keyEvent('List', 'sortstore');
 
 /** The memory of an element of a list without its bytes. */
 const LIST_ELEMENT_BYTES = 4;
-/** A double holds so many bytes exactly. */
+/** The number of bytes that a double holds exactly. */
 const PREFIX_BYTES = 6;
 
 const READ_KEYS: KeySpec[] = [
@@ -136,7 +136,7 @@ function readOptions(client: Client, request: Request, mayStore: boolean): SortO
   return options;
 }
 
-/** Returns false after an error. Of a list or sorted set that keeps its order, only the range of LIMIT is taken. */
+/** Returns false after an error reply. For a list or sorted set that keeps its order, only the range of LIMIT is collected. */
 function collectElements(client: Client, entry: Entry, options: SortOptions): boolean {
   const { size, type } = entry;
   const isRange = options.keepsOrder && type !== TypeCode.Set;

@@ -4,7 +4,7 @@ import type { Client } from '../../server/clients/client.js';
 import { doubleAt } from '../arguments.js';
 import { isOnGrid, type Position } from './geohash.js';
 
-/** The longitude and the latitude from an index on; null after an error. */
+/** The longitude and the latitude from an index on; null after an error reply. */
 export function positionAt(client: Client, request: Request, index: number): Position | null {
   const longitude = doubleAt(client, request, index);
   const latitude = Number.isNaN(longitude) ? NaN : doubleAt(client, request, index + 1);
@@ -19,7 +19,7 @@ function shown(degrees: number): string {
   return Number.isFinite(degrees) ? degrees.toFixed(6) : degrees > 0 ? 'inf' : '-inf';
 }
 
-/** The length of a unit in meters; NaN after an error. */
+/** The length of a unit in meters; NaN after an error reply. */
 export function unitAt(client: Client, request: Request, index: number): number {
   if (request.isWord(index, 'm')) return 1;
   if (request.isWord(index, 'km')) return 1000;

@@ -17,7 +17,7 @@ export interface SearchForm {
   readonly store: 'never' | 'option' | 'always';
 }
 
-/** Each method that reads arguments returns false after an error. */
+/** Each method that reads arguments returns false after an error reply. */
 export class SearchQuery {
   unitMeters = 1;
   withDistance = false;
@@ -25,7 +25,7 @@ export class SearchQuery {
   withPosition = false;
   /** 1 for the nearest first, -1 for the farthest first. */
   direction: 1 | -1 | null = null;
-  /** The greatest number of results. */
+  /** The maximum number of results. */
   count = Infinity;
   /** ANY: return the first members found instead of the nearest ones. */
   any = false;
@@ -34,9 +34,9 @@ export class SearchQuery {
   storesDistance = false;
   shape: 'circle' | 'box' | 'polygon' | null = null;
   private centerKind: 'member' | 'position' | null = null;
-  /** It stays null for a member if the key does not exist. */
+  /** The center of the search. For FROMMEMBER it stays null if the key does not exist. */
   private center: Position | null = null;
-  /** In the client's unit. A circle has its radius as the width. */
+  /** The width in the client's unit. For a circle it is the radius. */
   private width = 0;
   private height = 0;
   private vertices: Position[] | null = null;

@@ -26,8 +26,8 @@ const candidate = { longitude: NaN, latitude: NaN };
 
 /**
  * Adds the members in an area to a list, with their distances as scores.
- * @param limit the greatest number of results
- * @param scores receives their own scores by item
+ * @param limit the maximum number of results
+ * @param scores receives the members' original scores, by item
  */
 export function search(
   set: SortedSet,

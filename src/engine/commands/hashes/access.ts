@@ -1,4 +1,4 @@
-/** Opens hashes for commands, which first deletes the named fields that have expired, and uses the fields in arguments. */
+/** Opens a hash for a command, first deleting the named fields that have expired, and accesses the fields that arguments name. */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
@@ -12,7 +12,7 @@ import { asType } from '../lookups.js';
 export const HSET = keyEvent('Hash', 'hset');
 export const HDEL = keyEvent('Hash', 'hdel');
 
-/** The hash for a command that reads the fields in all arguments after the key; null after an error. */
+/** The hash for a command that reads the fields in all arguments after the key; null after an error reply. */
 export function readFields(client: Client, request: Request): Hash | null {
   const entry = client.database.at(request, 1).forRead();
   const hash = asType(client, entry, HASH);
@@ -21,7 +21,7 @@ export function readFields(client: Client, request: Request): Hash | null {
 }
 
 /**
- * Precedes a write whose effect depends on some fields. The replicas see expired fields, so these must be deleted there first.
+ * Must precede a write whose effect depends on some fields. Replicas still see expired fields, so these must be deleted there first.
  * @param from the fields are in every `step`th argument from this one up to but not including `to`
  */
 export function prepareFields(

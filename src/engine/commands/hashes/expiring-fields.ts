@@ -106,7 +106,7 @@ let changedFields: number[] = [];
 let changedCount = 0;
 const MOST_KEPT_FIELDS = 1024;
 
-/** A master deletes a field whose time has passed at once. A replica waits for its master to delete it. */
+/** A master immediately deletes a field whose expire time has passed. A replica waits for its master to delete it. */
 function hasPassed({ keyspace }: Entry, atMs: number): boolean {
   return atMs <= keyspace.nowMs && keyspace.expiryMode === 'delete';
 }

@@ -22,7 +22,7 @@ export const enum Option {
   KeepTtl = 256,
 }
 
-/** By the number of an option's bit. */
+/** The names of the options, indexed by bit number. */
 const WORDS = ['nx', 'xx', 'gt', 'lt', 'fnx', 'fxx', '', 'persist', 'keepttl'];
 const EXPIRY_OPTIONS = Option.Time | Option.Persist | Option.KeepTtl;
 /** Redis's limit for `numfields`. */
@@ -47,7 +47,7 @@ function refuse({ reply }: Client, error: string): false {
   return false;
 }
 
-/** For a command that has only a key and fields. Returns false after an error. */
+/** For a command that has only a key and fields. Returns false after an error reply. */
 export function parseFieldsAlone(client: Client, request: Request): boolean {
   if (!request.isWord(2, 'fields'))
     return refuse(client, 'ERR Mandatory argument FIELDS is missing or not at the right position');
@@ -58,7 +58,7 @@ export function parseFieldsAlone(client: Client, request: Request): boolean {
   return count === request.count - 4 || refuse(client, `ERR ${MUST_MATCH}`);
 }
 
-/** HEXPIRE and its relatives. Returns false after an error. */
+/** HEXPIRE and its relatives. Returns false after an error reply. */
 export function parseExpire(client: Client, request: Request, form: ExpireForm): boolean {
   parsed.from = parsed.options = 0;
   if (!parseTime(client, request, 2, form)) return false;
@@ -85,7 +85,7 @@ export function parseExpire(client: Client, request: Request, form: ExpireForm):
   return !isContradictory || refuse(client, 'ERR Multiple condition flags specified');
 }
 
-/** HGETEX, or with values HSETEX. Returns false after an error. */
+/** HGETEX, or with values HSETEX. Returns false after an error reply. */
 export function parseWithExpiry(client: Client, request: Request, hasValues: boolean): boolean {
   const allowed = hasValues
     ? Option.Nx | Option.Xx | Option.Fnx | Option.Fxx | Option.KeepTtl
@@ -118,7 +118,7 @@ export function parseWithExpiry(client: Client, request: Request, hasValues: boo
   return parsed.from !== 0 || refuse(client, 'ERR missing FIELDS argument');
 }
 
-/** The word of the command's condition; null unless it has exactly one option. */
+/** The name of the command's condition; null unless the command has exactly one option. */
 export function onlyCondition(): string | null {
   const { options } = parsed;
   if (options === 0 || (options & (options - 1)) !== 0) return null;

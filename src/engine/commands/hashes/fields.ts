@@ -83,7 +83,7 @@ function hmset(client: Client, request: Request): void {
   if (setFields(client, request, 'hmset') !== null) client.reply.ok();
 }
 
-/** Returns the number of new fields; null after an error. */
+/** Returns the number of new fields; null after an error reply. */
 function setFields(client: Client, request: Request, name: string): number | null {
   const { count } = request;
   if (count % 2 === 1) {
@@ -172,7 +172,7 @@ function hincrby(client: Client, request: Request): void {
     sum.setInteger(result);
     reply.integer(result);
   } else {
-    // A text that is cut to one character more than an integer can have is no integer either.
+    // Reading one character more than the longest integer is enough to show that the text is not an integer.
     const length = Math.min(hash.valueEnd - hash.valueStart, LONGEST_INTEGER + 1);
     const old = exists ? parseInt64(sliceBytes(hash.bytes, hash.valueStart, length)) : 0n;
     if (old === null) return reply.error('ERR hash value is not an integer');

@@ -11,10 +11,10 @@ import { readAs } from '../lookups.js';
 import { distinctPositions, pickRandom } from '../random-picks.js';
 import { cursorAt, isMatch, scanCollection, type ScanOptions } from '../scanning.js';
 
-/** HRANDFIELD leaves further expired fields to active expiry. */
+/** HRANDFIELD deletes at most this many expired fields, and leaves the rest to active expiry. */
 const MOST_EXPIRED_AT_ONCE = 1000;
 const CANDIDATES_PER_PICK = 16;
-/** A sample of a greater share takes longer than a pass over all times. */
+/** With fewer fields per draw, sampling takes longer than one pass over all expire times. */
 const LEAST_FIELDS_PER_DRAW = 128;
 
 const lists = commandsWith({

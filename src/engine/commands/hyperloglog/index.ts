@@ -1,4 +1,4 @@
-/** The HyperLogLog commands. A HyperLogLog is a string, and its registers are read and changed where they lie. */
+/** The HyperLogLog commands. A HyperLogLog is a string, and its registers are read and changed in place. */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import { DetachedValue, TypeCode, type Value } from '../../../data/keyspace/value.js';
@@ -58,7 +58,7 @@ export const hyperLogLogCommands = [
   }),
 ];
 
-/** Of the values that the running command has read. */
+/** The union of the values that the running command has read. */
 const union = new Union();
 
 /** Whether a key is missing or has a HyperLogLog. Otherwise the client gets an error. */
@@ -69,7 +69,7 @@ function isUsable(client: Client, entry: Entry): boolean {
   return false;
 }
 
-/** Prepares a usable key for a change in place. A missing key gets an empty HyperLogLog. Returns false after an error. */
+/** Prepares a usable key for a change in place. A missing key gets an empty HyperLogLog. Returns false after an error reply. */
 function prepare(client: Client, entry: Entry): boolean {
   if (!mayGrow(client, entry.forWrite(), 0)) return false;
   if (!entry.exists) setEmpty(entry);
@@ -77,7 +77,7 @@ function prepare(client: Client, entry: Entry): boolean {
   return true;
 }
 
-/** Makes the union of all keys. Returns false after an error. */
+/** Makes the union of all keys. Returns false after an error reply. */
 function uniteKeys(client: Client, request: Request): boolean {
   const { database } = client;
   union.clear();
@@ -135,7 +135,7 @@ function pfcount(client: Client, request: Request): void {
   if (!entry.exists) return client.reply.integer(0);
   if (isStale(entry)) {
     if (!union.clear().add(entry)) return client.reply.error(CORRUPTED);
-    // The cache is a part of the value, so the replicas receive this command.
+    // The cached cardinality is part of the value, so the replicas receive this command.
     if (!prepare(client, entry)) return;
     cacheCardinality(entry, union.estimate());
     entry.keyspace.dirty++;

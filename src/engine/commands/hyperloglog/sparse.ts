@@ -12,7 +12,7 @@ const VALUES = 0x80;
 const LONGEST_SHORT_ZEROS = 64;
 const LONGEST_VALUE_RUN = 4;
 const GREATEST_VALUE = 32;
-/** After a change, Redis joins equal runs among so many. The same rule gives the same bytes. */
+/** After a change, Redis merges equal runs within this many runs. The same rule gives the same bytes. */
 const JOINED_RUNS = 5;
 
 /** Encoded runs on their way into a value. No run takes more bytes than it has registers. */
@@ -57,7 +57,7 @@ export function setEmpty(value: Value): void {
   writeRun(value.bytes, at, 0, REGISTERS);
 }
 
-/** Splits the run that has the register, unless the value would grow beyond `mostBytes`. */
+/** Splits the run that contains the register, unless the value would grow beyond `maxBytes`. */
 export function raiseSparse(value: Value, index: number, wanted: number, mostBytes: number): Raise {
   if (wanted > GREATEST_VALUE) return Raise.NeedsDense;
   const { bytes, start, end } = value;

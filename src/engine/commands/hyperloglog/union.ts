@@ -1,4 +1,4 @@
-/** The greatest value of each register over some HyperLogLogs. It lies in the kernels' workspace, so there is one at a time. */
+/** The maximum of each register over some HyperLogLogs. It is stored in the kernels' workspace, so only one union exists at a time. */
 import { UNION } from '../../../data/kernels/code/areas.js';
 import { kernels, staged, workspace } from '../../../data/kernels/workspace.js';
 import type { Value } from '../../../data/keyspace/value.js';
@@ -9,9 +9,9 @@ import { DENSE_BYTES, Encoding, HEADER_BYTES, isSparse, REGISTERS, setEncoding }
 import { mergeSparse, type FewRegisters } from './sparse.js';
 
 export class Union implements FewRegisters {
-  /** In the dense encoding. They are undefined while the union is empty. */
+  /** The registers in the dense encoding. They are undefined while the union is empty. */
   private readonly bytes = withView(workspace.subarray(UNION, UNION + DENSE_BYTES));
-  /** Only sparse values keep these two up to date. */
+  /** Only sparse values keep these two fields up to date. */
   readonly histogram = new Int32Array(64);
   readonly raised = new Int32Array(REGISTERS / 32);
   private isEmpty = true;

@@ -173,7 +173,7 @@ export function keyspaceSection(server: Server): InfoSection {
         if (keys === 0) continue;
         const averageTtlMs = meanTtlMs(database, server.keyspace.nowMs);
         const hashes = database.table.countExtended(TypeCode.Hash);
-        // Without such hashes the line is that of Redis 7.2, which some clients match as a whole.
+        // Without hashes with expiring fields, the line is that of Redis 7.2, which some clients match exactly.
         const subexpiry = hashes === 0 ? '' : `,subexpiry=${hashes}`;
         info.field(
           `db${database.index}`,
@@ -188,7 +188,7 @@ function meanTtlMs({ table, expiringSize }: Database, nowMs: number): number {
   const samples = Math.min(expiringSize, TTL_SAMPLES);
   if (samples === 0) return 0;
   let sum = 0;
-  // Neighbours were written at the same time, so the samples are spread over all keys.
+  // Neighbouring keys were written at about the same time, so the samples are spread over all keys.
   for (let i = 0; i < samples; i++)
     sum += Math.max(0, table.expireTimeAt(Math.floor(((i + 0.5) * expiringSize) / samples)) - nowMs);
   return Math.floor(sum / samples);

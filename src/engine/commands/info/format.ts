@@ -13,7 +13,7 @@ export function humanBytes(bytes: number): string {
   return unit === 0 ? `${Math.round(amount)}B` : `${amount.toFixed(2)}${UNITS[unit]}`;
 }
 
-/** A share as a percentage with two decimals; 0 when the whole is 0. */
+/** A fraction as a percentage with two decimals; 0 when the total is 0. */
 export function percentage(part: number, whole: number): string {
   return `${(whole === 0 ? 0 : (part / whole) * 100).toFixed(2)}%`;
 }

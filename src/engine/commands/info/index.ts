@@ -23,7 +23,7 @@ import {
 } from './statistics-sections.js';
 import { tlsSection } from './tls-section.js';
 
-/** The arguments are kept with a shared text. */
+/** A limit on the request size, because the arguments are stored with a cached INFO text. */
 const LONGEST_SHARED_REQUEST_BYTES = 256;
 
 export const infoCommand: CommandSpec = {

@@ -126,7 +126,7 @@ function lpos(client: Client, request: Request): void {
   for (const position of positions) reply.integer(position);
 }
 
-/** A number whose sign is a direction; NaN after an error. The lowest 64-bit integer has no positive counterpart. */
+/** A number whose sign is a direction; NaN after an error reply. The lowest 64-bit integer has no positive counterpart. */
 function directedCountAt(client: Client, request: Request, index: number): number {
   const count = integerAt(client, request, index);
   if (!(count < Number.MIN_SAFE_INTEGER) || request.int64(index) !== INT64_MIN) return count;
@@ -136,7 +136,7 @@ function directedCountAt(client: Client, request: Request, index: number): numbe
   return NaN;
 }
 
-/** NaN after an error. */
+/** NaN after an error reply. */
 function rankAt(client: Client, request: Request, index: number): number {
   const rank = directedCountAt(client, request, index);
   if (rank !== 0) return rank;
@@ -181,7 +181,7 @@ function linsert(client: Client, request: Request): void {
 }
 
 function lrem(client: Client, request: Request): void {
-  // The stream or the log of an older server may have the lowest integer.
+  // The replication stream or the AOF of an older server may contain the minimum 64-bit integer.
   const count = client.isTrusted ? integerAt(client, request, 2) : directedCountAt(client, request, 2);
   if (Number.isNaN(count)) return;
   const entry = client.database.at(request, 1);

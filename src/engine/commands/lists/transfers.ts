@@ -94,7 +94,7 @@ export const transferCommands = [
 /** An element that moves within one list. */
 const rotated = new ByteRange();
 
-/** LEFT or RIGHT; null after an error. */
+/** LEFT or RIGHT; null after an error reply. */
 function endAt({ reply }: Client, request: Request, index: number): ListEnd | null {
   if (request.isWord(index, HEAD.word)) return HEAD;
   if (request.isWord(index, TAIL.word)) return TAIL;

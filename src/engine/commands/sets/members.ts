@@ -19,7 +19,7 @@ const SADD = keyEvent('Set', 'sadd');
 const SREM = keyEvent('Set', 'srem');
 const SPOP = keyEvent('Set', 'spop');
 
-/** The greatest number of members in one propagated SREM. */
+/** The maximum number of members in one propagated SREM. */
 const MEMBERS_PER_SREM = 1024;
 
 const GIVEN = { complexity: 'O(N) in the members given' };

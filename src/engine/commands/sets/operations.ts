@@ -19,7 +19,7 @@ const SINTERSTORE = keyEvent('Set', 'sinterstore');
 const SUNIONSTORE = keyEvent('Set', 'sunionstore');
 const SDIFFSTORE = keyEvent('Set', 'sdiffstore');
 
-/** Adding a member to a set costs about as much as this number of look-ups. */
+/** Adding a member to a set costs about as much as this number of lookups. */
 const LOOKUPS_PER_ADDITION = 4;
 
 const ALL_MEMBERS = { group: 'set', complexity: 'O(N) in the members of all sets' };
@@ -62,7 +62,7 @@ export const setOperationCommands = [
   stores('sdiffstore destination@0 key@1...', -3, '1.0.0', 'Stores a difference of sets.', sdiffstore),
 ];
 
-/** The sets in the arguments from one index up to but not including another one; null after an error. */
+/** The sets in the arguments from one index up to but not including another one; null after an error reply. */
 function readSets(client: Client, request: Request, from: number, to = request.count): MemberSet[] | null {
   const sets: MemberSet[] = [];
   for (let i = from; i < to; i++) {
@@ -80,7 +80,7 @@ function intersect(sets: MemberSet[], limit = Infinity): number[] {
   return select(sets, true, limit);
 }
 
-/** The positions of the members of the first set that no other set has; null after an error. */
+/** The positions of the members of the first set that no other set has; null after an error reply. */
 function subtract(client: Client, sets: MemberSet[]): number[] | null {
   let otherMembers = 0;
   for (let i = 1; i < sets.length; i++) otherMembers += sets[i].size;
@@ -108,7 +108,7 @@ function select(sets: readonly MemberSet[], isInOthers: boolean, limit: number):
   return positions;
 }
 
-/** Null after an error. */
+/** Null after an error reply. */
 function unite(client: Client, sets: readonly MemberSet[]): DetachedValue | null {
   const result = new DetachedValue(TypeCode.Set, sets[0].value.limits);
   const union = new MemberSet(result);
@@ -129,7 +129,7 @@ function unite(client: Client, sets: readonly MemberSet[]): DetachedValue | null
   return result;
 }
 
-/** @param keepsOrder the result is no intset at first, which would sort the integers that come before other members */
+/** @param keepsOrder the result does not start as an intset, which would sort the integers that come before other members */
 function copyMembers(source: MemberSet, positions: readonly number[], keepsOrder: boolean): DetachedValue {
   const result = new DetachedValue(TypeCode.Set, source.value.limits);
   const set = new MemberSet(result);

@@ -5,7 +5,7 @@ import type { Client } from '../../server/clients/client.js';
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { writeAs } from '../lookups.js';
 
-/** Up to this many members, a record that is too large at first saves no move. */
+/** Up to this many members, reserving space in advance saves no move of the record. */
 const FEW_MEMBERS = 3;
 
 const ZADD = keyEvent('SortedSet', 'zadd');

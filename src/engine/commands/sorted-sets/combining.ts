@@ -19,11 +19,11 @@ type Aggregate = (typeof AGGREGATES)[number];
 export interface Combination {
   readonly operands: Operand[];
   readonly hashSeed: HashSeed;
-  /** Returns false after an error reply if a list of so many members does not fit in memory. */
+  /** Returns false after an error reply if a list of `count` members does not fit in memory. */
   readonly mayList: (count: number) => boolean;
   aggregate: Aggregate;
   withScores: boolean;
-  /** The greatest number of common members to count; 0 for no limit. */
+  /** The maximum number of common members to count; 0 for no limit. */
   limit: number;
 }
 
@@ -94,7 +94,7 @@ class Operand {
   }
 }
 
-/** The operand in an argument; null after an error. */
+/** The operand in an argument; null after an error reply. */
 export function operandAt(client: Client, request: Request, index: number): Operand | null {
   const entry = client.database.at(request, index).forRead();
   const set = entry.type === TypeCode.Set ? asType(client, entry, SET) : asType(client, entry, SORTED_SET);

@@ -80,7 +80,7 @@ export function findMember(set: SortedSet, request: Request, index: number): boo
   return set.find(request.buffer, request.startOf(index), request.endOf(index));
 }
 
-/** ZADD and ZINCRBY. As in Redis, ZINCRBY takes an increment such as `nx` for an option. */
+/** ZADD and ZINCRBY. As in Redis, ZINCRBY interprets an increment such as `nx` as an option. */
 function adding(givenOptions: number): CommandHandler {
   return (client, request) => {
     let options = givenOptions;

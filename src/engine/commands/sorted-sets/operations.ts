@@ -91,7 +91,7 @@ function storing(operation: Operation, name: string): CommandHandler {
       countMembers(operands),
       operation === unite ? Infinity : operands[0].size * operands.length,
     );
-    // Not every replica knows COUNT.
+    // Not every replica supports AGGREGATE COUNT, so its result is propagated.
     const propagatesEffect = aggregate === 'count' || isCheaperAsEffect(client, readMembers, result);
     storeResult(client, request, 1, result, event, 1, propagatesEffect);
   };
@@ -102,7 +102,7 @@ function zintercard(client: Client, request: Request): void {
   if (combination !== null) client.reply.integer(countCommon(combination));
 }
 
-/** Reads `numkeys key ...` and the options; null after an error. */
+/** Reads `numkeys key ...` and the options; null after an error reply. */
 function readCombination(client: Client, request: Request, use: Use, mayWeigh: boolean): Combination | null {
   const refuse = (error: string): null => (client.reply.error(error), null);
   let i = use === 'store' ? 2 : 1;

@@ -32,7 +32,7 @@ export class RangeQuery {
   rank = 0;
   count = 0;
   private kind: RangeKind = 'rank';
-  /** LIMIT: the number of members to skip, and the greatest number to return. A negative limit returns all. */
+  /** LIMIT: the number of members to skip, and the maximum number to return. A negative limit returns all. */
   private offset = 0;
   private limit = -1;
   /** The indexes of the bounds, and their values as {@link boundAt} gives them. */
@@ -42,7 +42,7 @@ export class RangeQuery {
   private high = NaN;
 
   /**
-   * Reads two bounds and the options after them. Returns false after an error.
+   * Reads two bounds and the options after them. Returns false after an error reply.
    * @param from the index of the first bound: 2, or 3 in ZRANGESTORE
    * @param kind null if the options give the kind and the direction
    */
@@ -123,7 +123,7 @@ export class RangeQuery {
     const { buffer } = request;
     const start = request.startOf(index);
     const end = request.endOf(index);
-    // An empty argument begins with its line end.
+    // For an empty argument this reads the first byte of its line end.
     const mark = buffer[start];
     if (this.kind === 'score') return scoreBoundIn(buffer, mark === EXCLUSIVE ? start + 1 : start, end);
     if (mark === EXCLUSIVE || mark === INCLUSIVE) return 0;

@@ -15,7 +15,7 @@ export function layoutFor({ protocol }: ReplySink, withScores: boolean): Layout 
   return !withScores ? 'members' : protocol === 3 ? 'pairs' : 'flat';
 }
 
-/** Writes an array of so many members from a rank on. */
+/** Writes an array of `count` members from a rank on. */
 export function writeRange(
   reply: ReplySink,
   source: Ranked,
@@ -36,7 +36,7 @@ export function writeMember(reply: ReplySink, source: Ranked, rank: number, layo
   if (layout !== 'members') reply.double(source.score);
 }
 
-/** A new sorted set; see {@link SortedSet.fill}. Null after an error. */
+/** A new sorted set; see {@link SortedSet.fill}. Null after an error reply. */
 export function collect(
   client: Client,
   source: Ranked,

@@ -12,15 +12,15 @@ import {
 } from '../../../base/resp/byte-ranges.js';
 import { LONGEST_INTEGER } from '../../../base/resp/number-bytes.js';
 
-/** Room for so many items is kept for the next command. */
+/** Capacity for this many items is kept for the next command. */
 const KEPT_ITEMS = 2048;
 const CHUNK_BYTES = 32 * 1024;
-/** After so many changes of the buffer, short members are copied, because the list of buffers is on V8's heap. */
+/** After this many changes of the source buffer, short members are copied, because the list of buffers is on V8's heap. */
 const MOST_SOURCES = 1024;
 const FEWEST_SLOTS = 128;
 /** The merge sort leaves runs of up to this length to insertion. */
 const RUN_LENGTH = 10;
-/** The system provides only the pages that are used, so large steps save copies and cost no memory. */
+/** The system backs only the pages that are used, so large growth steps save copies and cost no memory. */
 const GROWTH_FACTOR = 8;
 
 interface Member {
@@ -57,7 +57,7 @@ export class ScoredList {
   private comparesMembers = true;
   private mostItems = 0;
 
-  /** Empties the list, and lets go of all large buffers. */
+  /** Empties the list, and releases all large buffers. */
   clear(): this {
     if (this.scores.length > KEPT_ITEMS) this.resize(KEPT_ITEMS, 0);
     this.size = this.slotCount = this.longestBytes = this.chunkUsed = this.mostItems = 0;
@@ -67,12 +67,12 @@ export class ScoredList {
     return this;
   }
 
-  /** Announces the greatest size that the list can reach, so that it gets there in few steps. */
+  /** Announces the maximum size that the list can reach, so that it grows there in few steps. */
   expect(mostItems: number): void {
     this.mostItems = mostItems;
   }
 
-  /** @param mayBeDigits the member is of a set, whose handle may show an integer in a buffer that it reuses */
+  /** @param mayBeDigits the member comes from a set, whose handle may format an integer in a buffer that it reuses */
   add(bytes: Buffer, start: number, end: number, score: number, mayBeDigits = false): void {
     const item = this.size++;
     const length = end - start;
@@ -146,7 +146,7 @@ export class ScoredList {
     this.score = this.scores[item];
   }
 
-  /** Prepares {@link findOrAdd} for a list of so many items. */
+  /** Prepares {@link findOrAdd} for a list of this many items. */
   reserveSlots(items: number): void {
     let count = FEWEST_SLOTS;
     while (count < 2 * items) count *= 2;

@@ -109,7 +109,7 @@ function add(client: Client, request: Request, entry: Entry, stream: Stream, fir
   entry.ready();
 }
 
-/** Reads as much of the id as the argument has. Null after an error. */
+/** Reads as much of the id as the argument has. Null after an error reply. */
 function idFormAt(client: Client, request: Request, index: number): IdForm | null {
   if (request.is(index, '*')) return 'next';
   const { buffer } = request;
@@ -126,7 +126,7 @@ function idFormAt(client: Client, request: Request, index: number): IdForm | nul
   return null;
 }
 
-/** Completes the id of the new entry. Returns false after an error. */
+/** Completes the id of the new entry. Returns false after an error reply. */
 function chooseId(client: Client, { lastId }: Stream, form: IdForm): boolean {
   if (lastId.isMax)
     return refuse(client, 'ERR The stream has exhausted the last possible ID, unable to add more items');

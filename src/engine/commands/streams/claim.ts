@@ -70,7 +70,7 @@ export function deliver(
   propagateClaim(client, entry, group, consumer);
 }
 
-/** Removes the current pending entry, whose entry has been deleted. A replica does the same when it claims it. */
+/** Removes the current pending entry, whose stream entry has been deleted. A replica does the same when it claims it. */
 function drop(client: Client, entry: Entry, group: Group, claimer: Consumer): void {
   propagateClaim(client, entry, group, group.pending.consumer ?? claimer);
   group.pending.remove(group.pending.current.id);

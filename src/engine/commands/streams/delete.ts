@@ -95,7 +95,7 @@ function xdel(client: Client, request: Request): void {
   client.reply.integer(deleted);
 }
 
-/** Reads the mode and the list of ids, in any order. Null after an error. */
+/** Reads the mode and the list of ids, in any order. Null after an error reply. */
 function readOptions(client: Client, request: Request, from: number): Mode | null {
   let mode: Mode | null = null;
   for (let i = from; i < request.count; i++) {

@@ -31,7 +31,7 @@ export function hasEntriesFor(stream: Stream, group: Group, nowMs: number, minId
   return minIdleMs !== NONE && claimableAtMs(stream, group, minIdleMs) <= nowMs;
 }
 
-/** Writes the entries for `>`: those that CLAIM takes over, then those that are new to the group. */
+/** Writes the entries for `>`: first those that CLAIM claims, then those that are new to the group. */
 export function writeNew(
   client: Client,
   entry: Entry,

@@ -24,7 +24,9 @@ export class GroupWait {
     private readonly minIdleMs: number,
   ) {}
 
-  /** Whether other consumers have got all entries. The waiting one counts as seen, as if it had tried to read. */
+  /**
+   * Whether the consumer keeps waiting, because other consumers have received all entries. It counts as seen, as if it had tried to read.
+   */
   keepsWaiting(entry: Entry): boolean {
     const stream = handleOf(entry, STREAM);
     const group = stream.groups.get(this.groupName);

@@ -80,7 +80,7 @@ export function visitConsumer(entry: Entry, group: Group, request: Request, inde
   return consumer;
 }
 
-/** The group in argument 2 of a command whose key is argument 1; undefined after an error. */
+/** The group in argument 2 of a command whose key is argument 1; undefined after an error reply. */
 export function groupOfKey(client: Client, request: Request, stream: Stream | null): Group | undefined {
   const group = stream?.groups.at(request, 2);
   if (stream !== null && group === undefined)
@@ -88,7 +88,7 @@ export function groupOfKey(client: Client, request: Request, stream: Stream | nu
   return group;
 }
 
-/** The group in argument 3 of a subcommand; undefined after an error. */
+/** The group in argument 3 of a subcommand; undefined after an error reply. */
 export function groupOfSubcommand(
   client: Client,
   request: Request,

@@ -15,7 +15,7 @@ export function isIdList(request: Request, index: number): boolean {
   return index + 1 < request.count && request.isWord(index, 'ids');
 }
 
-/** Reads the count after IDS. Returns false after an error. */
+/** Reads the count after IDS. Returns false after an error reply. */
 export function readIdList(client: Client, request: Request, index: number, errors: IdListErrors): boolean {
   const count = request.integer(index + 1);
   if (!(count > 0)) return refuse(client, errors[0]);

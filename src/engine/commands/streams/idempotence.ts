@@ -70,7 +70,7 @@ class Idempotence {
     this.producer = 0;
   }
 
-  /** Reads an option. Returns the index after it, the same index if the argument is none, or {@link REFUSED}. */
+  /** Reads an option. Returns the index after it, the same index if the argument is not such an option, or {@link REFUSED}. */
   readOption(client: Client, request: Request, index: number): number {
     const isFromContent = request.isWord(index, 'idmpauto');
     const next = index + (isFromContent ? 2 : 3);
@@ -91,8 +91,8 @@ class Idempotence {
   }
 
   /**
-   * Replies with the id of the first entry if the message is a repetition. A master has decided that already: it sends a
-   * new entry with its id, and Redis sends a repetition with `*`.
+   * Replies with the id of the original entry if the message is a duplicate. For a command from a master that is already decided: a master
+   * sends a new entry with its id, and Redis sends a duplicate with `*`.
    * @param first the index of the first field
    */
   answersDuplicate(
@@ -207,7 +207,7 @@ function xidmprecord(client: Client, request: Request): void {
   if (request.lengthOf(3) === 0) return reply.error('ERR idempotent ID must be non-empty');
   const stream = existingStream(client, request);
   if (stream === null) return;
-  // A rewritten log and a moved stream also have the message ids of entries that were deleted.
+  // A rewritten AOF and a migrated stream also have the message ids of entries that were deleted.
   if (!client.isTrusted && !client.isImportingSlots && !stream.cursor.find(recordedId))
     return reply.error('ERR No such message in stream');
   const { producers } = stream;

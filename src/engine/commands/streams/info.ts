@@ -55,7 +55,7 @@ export const infoCommand: CommandSpec = {
 const DEFAULT_FULL_COUNT = 10;
 const PRODUCER_FIELDS = 6;
 
-/** The names of fields are most of a reply, and bytes are written faster than strings. */
+/** Field names are encoded in advance, because they make up most of a reply, and bytes are written faster than strings. */
 const NAMES = bytesByText([
   ...(['groups', 'length', 'radix-tree-keys', 'radix-tree-nodes', 'last-generated-id'] as const),
   ...([

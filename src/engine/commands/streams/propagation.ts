@@ -1,6 +1,6 @@
 /**
- * The forms in which changes of streams are propagated. The result takes the place of a command whose effect depends on the
- * time, or that older replicas do not know. All these commands can be applied twice.
+ * The forms in which changes of streams are propagated. The effect replaces a command that depends on the time, or that older replicas do
+ * not know. All these commands are idempotent.
  */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';

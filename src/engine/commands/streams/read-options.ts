@@ -9,20 +9,20 @@ import { refuse } from './ids.js';
 export const NONE = -1;
 
 export class ReadOptions {
-  /** The greatest number of entries from each stream. */
+  /** COUNT: the maximum number of entries from each stream. */
   most = Infinity;
   /** BLOCK. */
   timeoutMs = NONE;
   /** CLAIM. */
   minIdleMs = NONE;
   noAck = false;
-  /** The index of the group's name, which that of the consumer follows. */
+  /** The index of the group's name. The consumer's name follows it. */
   group = NONE;
   /** The index of the first key. As many ids follow the keys. */
   firstKey = NONE;
   keyCount = 0;
 
-  /** Returns false after an error. */
+  /** Returns false after an error reply. */
   read(client: Client, request: Request, forGroup: boolean): boolean {
     this.most = Infinity;
     this.timeoutMs = this.minIdleMs = this.group = NONE;
@@ -46,7 +46,7 @@ export class ReadOptions {
     return !forGroup || this.group !== NONE || refuse(client, 'ERR Missing GROUP option for XREADGROUP');
   }
 
-  /** Returns the number of arguments of the option, or false after an error. */
+  /** Returns the number of arguments of the option, or false after an error reply. */
   private readOption(client: Client, request: Request, index: number, forGroup: boolean): number | false {
     const left = request.count - 1 - index;
     if (left >= 1 && request.isWord(index, 'count')) {

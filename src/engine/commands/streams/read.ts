@@ -1,4 +1,4 @@
-/** XREAD and XREADGROUP, which reply at once or block until entries arrive. */
+/** XREAD and XREADGROUP, which reply immediately or block until entries arrive. */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import { requestOf } from '../../../base/resp/command-writer.js';
@@ -102,7 +102,7 @@ function xreadgroup(client: Client, request: Request): void {
   }
 }
 
-/** Reads all arguments. Null after an error. */
+/** Reads all arguments. Null after an error reply. */
 function readSources(client: Client, request: Request, forGroup: boolean): Source[] | null {
   if (!options.read(client, request, forGroup)) return null;
   const sources: Source[] = [];

@@ -33,10 +33,10 @@ export class Trimming {
   private readonly minId = new StreamId();
   /** Remove whole nodes only. */
   private isApproximate = false;
-  /** The greatest number of entries to remove; -1 until it is known. */
+  /** The maximum number of entries to remove; -1 until it is known. */
   private limit = -1;
   private mode: Mode | null = null;
-  /** The entries that ACKED removes behind one that it keeps. */
+  /** The entries that ACKED removes after an entry that it keeps. */
   private readonly scattered: StreamId[] = [];
   private readonly lastRemoved = new StreamId();
 
@@ -58,7 +58,7 @@ export class Trimming {
     return this;
   }
 
-  /** Reads an option. Returns the index after it, the same index if the argument is none, or {@link REFUSED}. */
+  /** Reads an option. Returns the index after it, the same index if the argument is not such an option, or {@link REFUSED}. */
   readOption(client: Client, request: Request, index: number): number {
     const hasMore = index + 1 < request.count;
     if (hasMore && (request.isWord(index, 'maxlen') || request.isWord(index, 'minid')))
@@ -73,7 +73,7 @@ export class Trimming {
     return this.mode === null ? index : index + 1;
   }
 
-  /** Checks the options against each other after the last one. Returns false after an error. */
+  /** Checks the options against each other after the last one. Returns false after an error reply. */
   complete(client: Client, isRequired: boolean): boolean {
     const { limit, isWanted, isApproximate } = this;
     if (limit > 0 && !isWanted)
@@ -91,7 +91,7 @@ export class Trimming {
     return true;
   }
 
-  /** Removes entries from the front. Returns their number, with that of those that {@link finish} removes. */
+  /** Removes entries from the front. Returns their number, including those that {@link finish} removes. */
   trim(client: Client, entry: Entry, stream: Stream): number {
     if (!this.isWanted) return 0;
     const count = this.isPlain ? this.surplus(stream) : this.removable(stream);
@@ -141,7 +141,7 @@ export class Trimming {
     return this.isByLength ? this.maxLength >= 0 : idAt(client, request, threshold, this.minId);
   }
 
-  /** The number of entries to remove without a look at groups. It counts whole nodes where it can. */
+  /** The number of entries to remove, ignoring consumer groups. It counts whole nodes where it can. */
   private surplus(stream: Stream): number {
     const { cursor, size } = stream;
     if (size <= this.maxLength) return 0;
@@ -158,7 +158,7 @@ export class Trimming {
     return count;
   }
 
-  /** Whether the threshold allows the removal of the cursor's whole node, after so many entries. */
+  /** Whether the threshold allows the removal of the cursor's whole node, after `removed` entries. */
   private allowsNode({ cursor, size }: Stream, removed: number): boolean {
     return this.isByLength
       ? size - removed - cursor.nodeEntries >= this.maxLength

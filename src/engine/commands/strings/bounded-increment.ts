@@ -43,7 +43,7 @@ class Options {
   timeAt = 0;
   persists = false;
   keepsTime = false;
-  /** Parsing has stopped early. If it has passed a bad increment, Redis reports that instead. */
+  /** Whether parsing has stopped early. If it has passed a bad increment, Redis reports that instead. */
   hasSyntaxError = false;
 }
 
@@ -51,7 +51,7 @@ class Options {
 interface Numbers<N> {
   readonly event: KeyEvent;
   readonly variant: StringVariant;
-  /** Completes the errors for an argument, and is the error for a value. */
+  /** The error for an invalid value, which also completes the errors for invalid arguments. */
   readonly complaint: string;
   readonly valueError: string;
   readonly overflowError: string;

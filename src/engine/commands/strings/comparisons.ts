@@ -1,4 +1,4 @@
-/** Commands and options that depend on the present value of a string, or on its digest. */
+/** Commands and options that depend on the current value of a string, or on its digest. */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { DELETED } from '../../../data/keyspace/key-events.js';
 import { TypeCode } from '../../../data/keyspace/value.js';

@@ -26,7 +26,7 @@ export const lcsCommand = commandsWith({
   lcs,
 );
 
-/** A new table costs more than the comparison of short strings. */
+/** Reused, because allocating a new table costs more than comparing short strings. */
 const sharedTable = new Int32Array(4096);
 const sharedCarries = new Uint8Array(sharedTable.length);
 /** For each byte: its positions among 32 bytes of the second string. */
@@ -62,7 +62,7 @@ function lcs(client: Client, request: Request): void {
   const cells = (first.length + 1) * (second.length + 1);
   if (cells * 4 > client.server.config.values['proto-max-bulk-len'])
     return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
-  // The table, a carry for each byte, and the text of the first string.
+  // The memory for the table, a carry for each byte, and the text of the first string.
   if (!mayTake(client, first.length * (4 * Math.ceil(second.length / 32) + 2))) return;
   const matches = matchesFromEnd(makeTable(first, second), first, second);
   const length = matches.reduce((sum, { aStart, aEnd }) => sum + aEnd - aStart + 1, 0);

@@ -1,9 +1,9 @@
 /**
- * The append-only log of a server: it is switched on and off, loaded at start, appended to and rewritten. This class
- * composes the parts of this folder and keeps the log's figures for INFO.
+ * The append-only file (AOF) of a server: it is switched on and off, loaded at start, appended to and rewritten. This class composes the
+ * components of this directory and keeps the AOF's statistics for INFO.
  *
- * A write is handed to the log before the client gets its reply. While the first base of a log that was just switched
- * on is being written, a restart does not load this log.
+ * A write is handed to the AOF before the client gets its reply. While the first base of an AOF that was just switched on is being written,
+ * a restart does not load this AOF.
  */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
@@ -30,7 +30,7 @@ import { Rewrites, type RewrittenLog } from './rewrites.js';
 import { EMPTY_LOG, type LogEnd } from './position-marks.js';
 import { WatermarkRecorder } from './watermark-recorder.js';
 
-/** `starting`: the log was switched on, and its first base is not complete. */
+/** `starting`: the AOF was switched on, and its first base is not complete. */
 type State = 'off' | 'starting' | 'on';
 
 const EDITED =
@@ -40,9 +40,9 @@ const EDITED =
 const FIRST_BASE_PAUSE = 'writing the first base';
 
 export class Aof implements RewrittenLog {
-  /** Called when more of the log is durable (WAITAOF waits for that). */
+  /** Called when more of the AOF is durable (WAITAOF waits for that). */
   readonly durableListeners: (() => void)[] = [];
-  /** Called when a log that takes commands opens, and when it closes. */
+  /** Called when an AOF that accepts commands opens, and when it closes. */
   readonly openListeners: (() => void)[] = [];
   readonly rewrites: Rewrites;
   readonly directory: LogDirectory;
@@ -51,18 +51,18 @@ export class Aof implements RewrittenLog {
   /** Set by replication. */
   backlog: LogBacklog | null = null;
   baseBytes = 0;
-  /** The server has started without a log on its disk. */
+  /** Whether the server has started without an AOF on its disk. */
   isNew = false;
-  /** The last position that the log named at the start. The dataset may have further writes. Null for an edited log. */
+  /** The last replication position that the AOF named at the start. The dataset may have further writes. Null for an edited AOF. */
   lastLoadedPosition: StreamPosition | null = null;
-  /** The dataset got commands from after that position. */
+  /** Whether the dataset got commands from after {@link lastLoadedPosition}. */
   isLoadedAhead = false;
-  /** Null if no log was loaded at the start. */
+  /** Null if no AOF was loaded at the start. */
   loadedEnding: LogEnding | null = null;
   private state: State = 'off';
-  /** The log is being written from the snapshot that the server has loaded at its start. */
+  /** Whether the AOF is being written from the snapshot that the server loaded at its start. */
   private isFromSnapshot = false;
-  /** The log is being written from memory, because an fsync of the former one has failed. */
+  /** Whether the AOF is being rewritten from memory, because an fsync of the former one has failed. */
   private isReplacing = false;
   private log: AppendLog | null = null;
   private closingLogs = 0;
@@ -70,7 +70,7 @@ export class Aof implements RewrittenLog {
   private otherBytes = 0;
   private problem: string | null = null;
   private flushDelayMs = 0;
-  /** A write has stopped half-way, and only the next base has its effect. */
+  /** Whether a write has stopped half-way, so that only the next base will have its effect. */
   private lacksChanges = false;
   private readonly misconfigured: Gate = {
     rank: GateRank.Misconfiguration,
@@ -80,7 +80,10 @@ export class Aof implements RewrittenLog {
         : null,
   };
 
-  /** With `appendfsync always` the reply to PING waits by itself, but not during the last fsync of a shutdown. */
+  /**
+   * Makes PING fail while an fsync hangs. With `appendfsync always` the reply to PING waits by itself, but not during the last fsync of a
+   * shutdown.
+   */
   private readonly stalled: Gate = {
     rank: GateRank.StalledLog,
     refusal: (_client, command) =>
@@ -140,45 +143,43 @@ export class Aof implements RewrittenLog {
     return this.state !== 'off';
   }
 
-  /** A restart would load this log. */
+  /** Whether a restart would load this AOF. */
   get isComplete(): boolean {
     return this.state === 'on';
   }
 
-  /** Whether there is an open log that takes commands. */
+  /** Whether there is an open AOF that accepts commands. */
   get isOpen(): boolean {
     return this.log !== null;
   }
 
-  /** Bytes of the log that have not been written to the operating system yet. */
+  /** Bytes of the AOF that have not been written to the operating system yet. */
   get bufferedBytes(): number {
     return this.log?.bufferedBytes ?? 0;
   }
 
-  /** Whether the log is on disk up to a position, and a restart would load this log. */
+  /** Whether the AOF is on disk up to a position, and a restart would load this AOF. */
   hasSynced(position: number): boolean {
     return this.state === 'on' && this.log?.hasSynced(position) === true;
   }
 
-  /**
-   * The replication offset up to which the log is on disk. Null without a log, 0 while its first base is not complete.
-   */
+  /** The replication offset up to which the AOF is on disk. Null without an AOF, 0 while its first base is not complete. */
   get syncedOffset(): number | null {
     if (this.state === 'off' || this.log === null) return null;
     return this.state === 'on' ? this.log.syncedOffset : 0;
   }
 
-  /** The replication offset up to which a restart without a reboot would load the log; 0 if that is not certain. */
+  /** The replication offset up to which a restart without a reboot would load the AOF; 0 if that is not certain. */
   get writtenOffset(): number {
     return this.state === 'on' && this.log?.hasFailedToSync === false ? this.log.handedOverOffset : 0;
   }
 
-  /** A restart without a reboot would load each write after its turn. */
+  /** Whether a restart without a reboot would load every write from the end of its turn on. */
   get isSound(): boolean {
     return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
   }
 
-  /** A load of the log would give the present dataset. */
+  /** Whether loading the AOF would give the current dataset. */
   get hasDataset(): boolean {
     return this.isSound && !this.lacksChanges;
   }
@@ -188,7 +189,7 @@ export class Aof implements RewrittenLog {
     return this.isSound ? (this.log?.syncedMark ?? null) : null;
   }
 
-  /** The folder of the files. */
+  /** The directory of the AOF's files. */
   get path(): string {
     return this.directory.path;
   }
@@ -204,7 +205,7 @@ export class Aof implements RewrittenLog {
     return this.server.logPosition;
   }
 
-  /** Notes the position in the stream now, because it is about to become unknown. */
+  /** Records the replication position in the AOF now, because the position is about to become unknown. */
   mark(): void {
     this.log?.mark();
   }
@@ -213,12 +214,12 @@ export class Aof implements RewrittenLog {
     return this.log?.isMarkRequested === true;
   }
 
-  /** The position up to which the log is on disk; 0 without a log. */
+  /** The position up to which the AOF is on disk; 0 without an AOF. */
   get syncedPosition(): number {
     return this.log?.syncedPosition ?? 0;
   }
 
-  /** Whether the settings ask for an fsync after each write now. */
+  /** Whether the settings currently require an fsync after each write. */
   get syncsEveryWrite(): boolean {
     const { appendonly, appendfsync } = this.server.config.values;
     return appendonly && appendfsync === 'always' && !this.maySkipSync;
@@ -236,9 +237,9 @@ export class Aof implements RewrittenLog {
   }
 
   /**
-   * Loads the log when the server starts, then opens it.
-   * @param done called with the text of the problem, which may have several lines, or with null and the position of the
-   * dataset in the replication stream (null if the log does not say it)
+   * Loads the AOF when the server starts, then opens it.
+   * @param done called with the text of the problem, which may have several lines, or with null and the position of the dataset in the
+   * replication stream (null if the AOF does not say it)
    */
   loadAtStart(done: (problem: string | null, position: StreamPosition | null) => void): void {
     this.recover((problem) => (problem === null ? this.loadAndOpen(done) : done(problem, null)));
@@ -271,13 +272,14 @@ export class Aof implements RewrittenLog {
         const seconds = (this.server.platform.clock.monotonicMs() - startedAtMs) / 1000;
         this.server.log.notice(`DB loaded from append only file: ${seconds.toFixed(3)} seconds`);
       }
-      // Clients wait until the log is open, because the log would miss their writes.
+      // Clients wait until the AOF is open, because the AOF would miss their writes.
       const { pause } = this.server;
       pause.begin('opening the log', Infinity, false);
       this.loading.end();
       this.openAtStart(end, (problem) => {
         pause.end('opening the log');
-        // Later marks cannot vouch for an earlier file, so each start would need a full synchronisation.
+        // Schedules a rewrite, because later position marks cannot vouch for an edited earlier file, so each start would need a full
+        // resynchronization.
         if (result.kind === 'loaded' && result.edit === 'earlier file') this.rewrites.schedule();
         done(problem, position);
       });
@@ -285,14 +287,13 @@ export class Aof implements RewrittenLog {
   }
 
   /**
-   * Begins the log with the dataset of the snapshot file. Until it is complete, a restart loads that file again, so a master's
-   * writes wait.
+   * Begins the AOF with the dataset of the snapshot file. Until it is complete, a restart loads that file again, so a master's writes wait.
    */
   beginFromSnapshot(): void {
     const { server } = this;
     server.log.notice('There is no AOF. Writing it from the loaded snapshot.');
     this.isFromSnapshot = true;
-    // The files of a log whose manifest is missing may have later writes.
+    // The files of an AOF whose manifest is missing may have later writes.
     this.directory.isOwn = false;
     if (server.role === 'master') server.pause.begin(FIRST_BASE_PAUSE, Infinity, true);
     this.resume();
@@ -306,7 +307,7 @@ export class Aof implements RewrittenLog {
     this.setProblem(null);
   }
 
-  /** Empties the dataset and loads the log again: DEBUG LOADAOF. @param done called with the text of the problem, or null */
+  /** Empties the dataset and loads the AOF again: DEBUG LOADAOF. @param done called with the text of the problem, or null */
   loadAgain(done: (problem: string | null) => void): void {
     const { log, server } = this;
     const load = (): void => {
@@ -325,14 +326,14 @@ export class Aof implements RewrittenLog {
     else log.flushAndSync((error) => (error === null ? load() : done(systemErrorText(error))));
   }
 
-  /** Aborts the rewrite and schedules another one, because SAVE needs the keyspace at once. */
+  /** Aborts the rewrite and schedules another one, because SAVE needs the keyspace immediately. */
   postponeRewrite(): void {
     if (!this.rewrites.abort()) return;
     if (this.state === 'starting') this.closeLog();
     this.rewrites.schedule();
   }
 
-  /** Calls back when the files have all commands, and no change of the manifest is under way. */
+  /** Calls back when the files have all commands, and no change of the manifest is in progress. */
   settle(done: (problem: string | null) => void): void {
     const then = (error: Error | null): void =>
       this.directory.update(
@@ -343,13 +344,13 @@ export class Aof implements RewrittenLog {
     else this.log.flushAndSync(then);
   }
 
-  /** Switches the log off, and calls back when its file is closed. {@link reopen} or {@link loadAtStart} continues it. */
+  /** Switches the AOF off, and calls back when its file is closed. {@link reopen} or {@link loadAtStart} continues it. */
   close(done: (problem: string | null) => void): void {
     this.closeLog(done);
     this.turnOff();
   }
 
-  /** Continues the closed log, which ends with a mark of the present dataset. After a failure it stays off. */
+  /** Continues the closed AOF, which ends with a mark of the current dataset. After a failure it stays off. */
   reopen(end: LogEnd, done: () => void): void {
     this.openAtStart(end, (problem) => {
       if (problem !== null) this.server.log.warning(problem);
@@ -357,12 +358,12 @@ export class Aof implements RewrittenLog {
     });
   }
 
-  /** Switches the log off, because the dataset is about to be replaced. */
+  /** Switches the AOF off, because the dataset is about to be replaced. */
   suspend(): void {
     if (this.state !== 'off' || this.rewrites.isRunning) this.turnOff();
   }
 
-  /** Switches the log on again after the dataset was replaced. The log begins with the new dataset. */
+  /** Switches the AOF on again after the dataset was replaced. The AOF begins with the new dataset. */
   resume(received?: ReceivedSnapshot): void {
     const { server, snapshots, rewrites } = this;
     if (!server.config.values.appendonly || this.state !== 'off') return;
@@ -375,7 +376,7 @@ export class Aof implements RewrittenLog {
     this.report();
   }
 
-  // The following members are for {@link Rewrites}.
+  // The following members are for {@link RewriteScheduler}.
 
   get rewriteMode(): RewriteMode {
     if (this.state === 'off') return 'base only';
@@ -388,7 +389,7 @@ export class Aof implements RewrittenLog {
 
   switchTo(handle: FileHandle, mode: RewriteMode): boolean {
     const isMarked = this.snapshots.filePosition() !== null;
-    // The first increment of a log enters the manifest together with its base.
+    // The first increment of an AOF enters the manifest together with its base.
     const sequence = this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0);
     const file = { handle, sequence, sizeBytes: 0, syncedBytes: 0 };
     if (mode === 'begin') this.attach(file, { ...EMPTY_LOG, isMarked });
@@ -411,7 +412,7 @@ export class Aof implements RewrittenLog {
       this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
     }
     if (this.state === 'starting') {
-      // A restart would not load this log. The next attempt begins another one.
+      // A restart would not load this AOF. The next attempt begins another one.
       this.closeLog();
       this.rewrites.schedule();
       if (this.isFromSnapshot) {
@@ -423,7 +424,7 @@ export class Aof implements RewrittenLog {
     for (const listener of this.durableListeners) listener();
   }
 
-  /** The first base is in place. */
+  /** Called when the first base is in place. */
   private complete(): void {
     const { directory, server } = this;
     this.state = 'on';
@@ -436,7 +437,7 @@ export class Aof implements RewrittenLog {
     });
   }
 
-  /** Writes a new log from memory. Until it is complete a restart would load the former one, so writes are refused. */
+  /** Writes a new AOF from memory. Until it is complete a restart would load the former one, so writes are refused. */
   private replace(problem: string): void {
     this.isReplacing ||= this.state === 'on';
     this.rewrites.abort();
@@ -450,7 +451,7 @@ export class Aof implements RewrittenLog {
   private turnOn(): boolean {
     const { server, rewrites } = this;
     const { log } = server;
-    // The log begins with the next dataset, when `resume` is called.
+    // The AOF begins with the next dataset, when `resume` is called.
     if (server.persistenceStatus.isDatasetLost) return true;
     this.state = 'starting';
     this.setProblem(null);
@@ -479,10 +480,7 @@ export class Aof implements RewrittenLog {
     return this.state === 'starting';
   }
 
-  /**
-   * Switches the log off: what was logged is made durable, and the files stay. Always returns null, because it cannot
-   * fail.
-   */
+  /** Switches the AOF off: what was logged is made durable, and the files stay. Always returns null, because it cannot fail. */
   private turnOff(): null {
     if (this.rewrites.abort()) {
       this.server.log.notice(`Killing running AOF rewrite child: ${this.server.platform.processes.pid}`);
@@ -505,7 +503,7 @@ export class Aof implements RewrittenLog {
       this.directory,
       file,
       {
-        // A suspended command counts as executed in the stream, but it is not in the log yet.
+        // A suspended command counts as executed in the stream, but it is not in the AOF yet.
         position: () => (server.suspension.isActive ? null : this.snapshots.streamPosition()),
         backlog: this.backlog,
         maySkipSync: () => this.maySkipSync,
@@ -562,7 +560,7 @@ export class Aof implements RewrittenLog {
     );
   }
 
-  /** Clients are not served meanwhile. */
+  /** Opens the AOF at the start. Clients are not served meanwhile. */
   private openAtStart(end: LogEnd, done: (problem: string | null) => void): void {
     const { server, directory, snapshots } = this;
     openLogAtStart(server, directory, snapshots, (problem, handle) => {
@@ -630,7 +628,7 @@ export class Aof implements RewrittenLog {
     status.aofNextRewriteBytes = this.rewrites.dueAtBytes;
   }
 
-  /** Makes the log durable when the server shuts down. */
+  /** Makes the AOF durable when the server shuts down. */
   private finish({ force }: ShutdownOptions, done: (succeeded: boolean) => void): void {
     const { server, log } = this;
     if (this.state === 'starting' && !this.isFromSnapshot && !this.isReplacing) {

@@ -1,20 +1,20 @@
 /**
- * Appends to the last file of an append-only log. Collects the commands that are propagated, writes them to the
- * operating system before the clients get their replies, and makes them durable as `appendfsync` says:
+ * Appends to the last file of an AOF. Collects the commands that are propagated, writes them to the operating system before the clients get
+ * their replies, and makes them durable as `appendfsync` says:
  *
- * - `always`: replies wait for an fsync, usually of the journal (journal/journal.ts). One fsync covers all writes before it. The event loop goes on, and commands
- *   that arrive during an fsync wait for the next one.
- * - `everysec`: one fsync a second, in the background. While an fsync is slow, writing is postponed for up to two
- *   seconds. A server of a durable group postpones only for an earlier file, because it acknowledges only what outlives its process.
+ * - `always`: replies wait for an fsync, usually of the journal (journal/journal.ts). One fsync covers all writes before it. The event loop
+ *   continues, and commands that arrive during an fsync wait for the next one.
+ * - `everysec`: one fsync a second, in the background. While an fsync is slow, writing is postponed for up to two seconds. A server of a
+ *   durable group postpones only for an earlier file, because it acknowledges only what outlives its process.
  * - `no`: the operating system decides.
  *
- * Bytes that could not be written stay in memory, and writing is tried again. Under `always` the server exits instead,
- * because it could never reply again. A partial write is cut off before the next one. After a failed fsync this log takes nothing more,
- * and its owner replaces it (recovery/failed-syncs.ts).
+ * Bytes that could not be written stay in memory, and the write is retried. Under `always` the server exits instead, because it could never
+ * reply again. A partial write is truncated before the next one. After a failed fsync this appender accepts nothing more, and its owner
+ * replaces it (recovery/failed-syncs.ts).
  *
  * Each write ends with a mark of the position in the replication stream (position-marks.ts), or with a checksum alone (file-checksums.ts).
  *
- * Positions of the log count its bytes since the server's start, over all files.
+ * An AOF position counts the bytes since the server's start, over all files.
  */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
@@ -29,14 +29,14 @@ import type { LogBacklog } from './log-backlog.js';
 import { continues, type LogEnd } from './position-marks.js';
 
 const SYNC_INTERVAL_MS = 1000;
-/** The longest time for which writing is postponed because of a running fsync, as in Redis. */
+/** The maximum time for which writing is postponed because of a running fsync, as in Redis. */
 const LONGEST_POSTPONEMENT_MS = 2000;
-/** The same problem is logged again after this time. */
+/** The same error is logged again after this time. */
 const WARNING_INTERVAL_MS = 30_000;
-/** The stream also advances without writes. The log follows it after this time. */
+/** The replication stream also advances without writes. The AOF gets a new position mark after this time. */
 const MARK_INTERVAL_MS = 5000;
 
-/** The callbacks to the owner of the log. */
+/** The callbacks to the owner of the AOF. */
 export interface AppendLogOwner {
   /** The position in the replication stream to which the dataset belongs; null if no replica could resume there. */
   readonly position: () => StreamPosition | null;
@@ -44,12 +44,12 @@ export interface AppendLogOwner {
   readonly backlog: LogBacklog | null;
   /** Whether an fsync may be left out now (`no-appendfsync-on-rewrite`). */
   readonly maySkipSync: () => boolean;
-  /** Whether a restart would load this log, and no earlier log still has the files of the journal. */
+  /** Whether a restart would load this AOF, and no earlier AOF still has the files of the journal. */
   readonly mayUseJournal: () => boolean;
   /** Writing failed (the text of the error), or succeeds again (null). */
   onProblem(problem: string | null): void;
   onSyncFailed(problem: string): void;
-  /** More of the log is durable. */
+  /** Called when more of the AOF is durable. */
   onDurable(): void;
 }
 
@@ -68,13 +68,13 @@ export class AppendLog implements PropagationSink {
   /** Files from before {@link switchTo} that are not durable yet. */
   private readonly earlierFiles: OpenIncrement[] = [];
   private readonly journal: Journal;
-  /** The positions up to which the log is written to the operating system, and durable. */
+  /** The positions up to which the AOF is written to the operating system, and durable. */
   private written: number;
   private durable: number;
-  /** The replication offsets of these two positions. */
+  /** The replication offsets of the written and the durable position. */
   private writtenOffset: number;
   private durableOffset: number;
-  /** The marks at these two positions. */
+  /** The position marks at the written and the durable position. */
   private writtenMark: StreamPosition | null = null;
   syncedMark: StreamPosition | null = null;
   /** Only annotations follow this position. */
@@ -105,7 +105,7 @@ export class AppendLog implements PropagationSink {
   /** DEBUG AOF-FLUSH-SLEEP: for tests of a slow disk. */
   flushDelayMs = 0;
 
-  /** @param file durable as it is */
+  /** @param file must already be durable */
   constructor(
     private readonly server: Server,
     private readonly directory: LogDirectory,
@@ -138,7 +138,7 @@ export class AppendLog implements PropagationSink {
     return this.buffer.length;
   }
 
-  /** Whether the log is durable up to a position. */
+  /** Whether the AOF is durable up to a position. */
   hasSynced(position: number): boolean {
     return this.durable >= position;
   }
@@ -168,13 +168,16 @@ export class AppendLog implements PropagationSink {
     this.server.scheduleTurnEnd();
   }
 
-  /** Begins an fsync of all commands so far, or has one follow the running one. */
+  /** Begins an fsync of all commands so far, or schedules one after the running fsync. */
   requestSync(): void {
     this.requestedPosition = this.server.logPosition;
     if (this.buffer.length === 0 && !this.isSynced) this.syncIfDue();
   }
 
-  /** `appendfsync` has become `always`. As in Redis, the reply to that waits until the earlier writes are durable too. */
+  /**
+   * Called when `appendfsync` has become `always`. As in Redis, the reply to that CONFIG SET waits until the earlier writes are durable
+   * too.
+   */
   awaitEarlierWrites(): void {
     if (this.isSynced) return;
     this.server.heldReplies.waitFor(this.server.logPosition);
@@ -231,8 +234,8 @@ export class AppendLog implements PropagationSink {
   }
 
   /**
-   * Continues the log in another file. The old file becomes durable before the new one.
-   * @returns false when the old file could not take the bytes that belong in it; then nothing has changed
+   * Continues the AOF in another file. The old file becomes durable before the new one.
+   * @returns false when the remaining bytes could not be written to the old file; then nothing has changed
    */
   switchTo(file: OpenIncrement, isBaseMarked: boolean): boolean {
     if (!this.write()) return false;
@@ -282,7 +285,10 @@ export class AppendLog implements PropagationSink {
     if (this.write(syncsEachWrite)) this.syncIfDue();
   }
 
-  /** A gap between two files would not show in the position after it, and a durable group relies on that position. */
+  /**
+   * Whether writing must wait for an earlier file to become durable. A gap between two files would not show in the position after it, and a
+   * durable group relies on that position.
+   */
   private get awaitsEarlierFile(): boolean {
     return this.earlierFiles.length > 0 && this.server.config.values['min-replicas-to-acknowledge'] > 0;
   }
@@ -325,7 +331,7 @@ export class AppendLog implements PropagationSink {
     this.mark();
     if (server.config.values['aof-checksum']) this.seal();
     if (this.flushDelayMs > 0) server.platform.processes.blockingSleep(this.flushDelayMs);
-    // The disk works on the journal while the file is written.
+    // The journal goes first, so that the disk syncs it while the file is written.
     if (mayUseJournal) this.copyToJournal();
     try {
       buffer.writeTo(file.handle);
@@ -347,7 +353,7 @@ export class AppendLog implements PropagationSink {
     return true;
   }
 
-  /** The first write to a file is synced there, so that the journal's checksum of the file's beginning identifies it. */
+  /** The first write to a file is synced in the file itself, so that the journal's checksum of the file's beginning identifies it. */
   private copyToJournal(): void {
     const { buffer, file, written } = this;
     const followsDurable = this.durable === written && file.sizeBytes > 0 && this.earlierFiles.length === 0;
@@ -367,7 +373,7 @@ export class AppendLog implements PropagationSink {
     this.continueAfterSync();
   }
 
-  /** Notes the present position in the stream, if the log does not end with it already. */
+  /** Records the current replication position, unless the AOF already ends with it. */
   mark(): void {
     const { buffer, server } = this;
     const position = this.owner.position();

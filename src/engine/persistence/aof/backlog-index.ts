@@ -1,10 +1,11 @@
 /**
- * The index with which a log serves as a backlog (replication/disk-backlog/), and its annotations. They stand before a mark:
+ * The index with which an AOF serves as a replication backlog (replication/disk-backlog/), and its annotations. They precede a position
+ * mark:
  *
  * - `#BACKLOG`: the index is empty. Each increment and each process begins with this line, and repeats the entries that still hold.
  * - `#SPAN:<offset>:<sequence>:<byte>:<checksum>`: the stream after this offset is in that increment, from that byte on.
  * - `#FORK:<replication id>:<end>`: the stream is also that of this earlier history, before the offset `end`. The newest is first.
- * - `#STREAM:<edits>`: how the stream since the last mark differs from the log.
+ * - `#STREAM:<edits>`: how the stream since the last mark differs from the AOF.
  */
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { formatChecksum } from './checksum.js';
@@ -16,10 +17,10 @@ const FORK = /^#FORK:([0-9a-zA-Z]{40}):(\d{1,16})$/;
 
 /** A part of an increment that has the stream without a gap. It ends at the offset of the next span. */
 export interface Span {
-  /** The offset before its first byte. */
+  /** The replication offset before the span's first byte. */
   readonly offset: number;
   readonly sequence: number;
-  /** The length and the checksum of the increment before it. */
+  /** The length and the checksum of the increment before the span. */
   readonly fileBytes: number;
   readonly checksum: number;
 }
@@ -29,7 +30,7 @@ export interface Fork {
   readonly end: number;
 }
 
-/** The index of a log that ends with a mark of `position`. */
+/** The index of an AOF that ends with a mark of `position`. */
 export interface BacklogIndex {
   readonly position: StreamPosition;
   readonly spans: readonly Span[];
@@ -45,15 +46,15 @@ export function indexLines(spans: readonly Span[], forks: readonly Fork[]): stri
   return `${BEGINNING}\r\n${spans.map(spanLine).join('')}${forkLines.join('')}`;
 }
 
-/** Collects the index while a log is loaded. */
+/** Collects the index while an AOF is loaded. */
 export class LoadedIndex {
   private spans: Span[] = [];
   private forks: Fork[] = [];
-  /** Lines of this kind have come since the last mark. */
+  /** Whether index annotations have appeared since the last mark. */
   private hasEntries = false;
   private hasEdits = false;
 
-  /** Takes an annotation that is no mark. */
+  /** Handles an annotation that is not a position mark. */
   take(annotation: string): void {
     if (annotation.startsWith(EDITS_PREFIX)) {
       this.hasEdits = true;
@@ -70,13 +71,13 @@ export class LoadedIndex {
     this.hasEntries = true;
   }
 
-  /** @param namesHistory the mark has a replication id. Without edits its writer has not recorded the stream. */
+  /** @param namesHistory the mark has a replication id. If it has no edits, its writer did not record the stream. */
   takeMark(namesHistory: boolean): void {
     if (namesHistory && !this.hasEdits) this.clear();
     this.hasEntries = this.hasEdits = false;
   }
 
-  /** Entries after the last mark are from an incomplete write, and may describe a stream that the log lacks. */
+  /** Entries after the last mark are from an incomplete write, and may describe a stream that the AOF lacks. */
   at(position: StreamPosition): BacklogIndex {
     return this.hasEntries
       ? { position, spans: [], forks: [] }

@@ -1,6 +1,6 @@
 /**
- * Writes the base of an append-only log from a snapshot: either the snapshot itself (with a header and a checksum
- * around it) or the commands that make its keys (`aof-use-rdb-preamble no`).
+ * Writes the base of an AOF from a snapshot: either the snapshot itself (with a header and a checksum around it) or the commands that make
+ * its keys (`aof-use-rdb-preamble no`).
  */
 import type { EncodingLimits } from '../../../data/keyspace/encoding-limits.js';
 import type { Timer, Timers } from '../../../base/platform/platform.js';

@@ -1,6 +1,6 @@
 /**
- * CRC-32 (as in gzip) over a range of bytes. It runs over each byte of the log, mostly in short ranges, where a call into zlib
- * would cost more than the work. Checksums are signed 32-bit integers, which V8 need not allocate.
+ * CRC-32 (as in gzip) over a range of bytes. It runs over each byte of the AOF, mostly in short ranges, where a call into zlib would cost
+ * more than the work. Checksums are signed 32-bit integers, which V8 need not allocate.
  */
 import { STAGE_BYTES, Word } from '../../../data/kernels/code/areas.js';
 import { SHORTEST_FOLDED_BYTES } from '../../../data/kernels/code/folding.js';

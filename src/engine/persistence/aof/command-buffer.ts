@@ -18,12 +18,15 @@ import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
 
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 1024 * 1024;
-/** Under heavy writes the buffer fills during each fsync, so a large one outlasts the second between two of them. */
+/**
+ * A large buffer is kept for this many idle checks. Under heavy writes the buffer fills during each fsync, so it must outlast the second
+ * between two fsyncs.
+ */
 const MOST_IDLE_CHECKS = 15;
 
 /** A large command that stays in its buffer until it is written. */
 interface HeldCommand extends HeldRange {
-  /** It precedes the buffer's own byte at this position. */
+  /** The held command precedes the buffer's own byte at this position. */
   readonly at: number;
 }
 
@@ -41,16 +44,16 @@ export class CommandBuffer implements LogSection, PendingWrite {
   private idleChecks = 0;
   private selected = NO_DATABASE;
   private lastTimestamp = 0;
-  /** The position of the last mark in the present file. */
+  /** The position of the last mark in the current file. */
   lastMark: StreamPosition | null = null;
   private endsWithMark = false;
   private isSealed = true;
 
-  /** Whether the log has a mark with a position that no `none` follows. */
+  /** Whether the AOF has a mark with a position that no `#REPL:none` follows. */
   private namesPosition: boolean;
-  /** The checksum of the present file up to `checkedBytes` of the buffer. */
+  /** The checksum of the current file up to `checkedBytes` of the buffer. */
   private checksum: number;
-  /** The checksum of the present file without the buffer. */
+  /** The checksum of the current file without the buffer. */
   startChecksum: number;
   private checkedBytes = 0;
   private checkedHeld = 0;
@@ -80,7 +83,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
     return extendChecksum(this.checksum, this.bytes, this.checkedBytes, this.sectionStart);
   }
 
-  /** Only when the buffer is about to be written. */
+  /** The checksum after the buffer. Use it only when the buffer is about to be written. */
   get endChecksum(): number {
     this.updateChecksum();
     return this.checksum;
@@ -111,7 +114,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
     this.addLine(timestampLine(seconds));
   }
 
-  /** Whether the log says already that the dataset is at this position now. */
+  /** Whether the AOF says already that the dataset is at this position now. */
   isMarked(position: StreamPosition | null): boolean {
     const { lastMark } = this;
     if (position === null) return !this.namesPosition;
@@ -187,7 +190,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
     this.heldBytes = this.heldBeforeSection = this.heldBytesBeforeSection = this.checkedHeld = 0;
   }
 
-  /** Periodic work: gives up a large buffer that is not needed any more. After each use it would leave much garbage. */
+  /** Periodic work: releases a large buffer that is no longer needed. Releasing it after each use would leave much garbage. */
   shrink(): void {
     if (++this.idleChecks > MOST_IDLE_CHECKS && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
       this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
@@ -204,7 +207,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
     this.checkedBytes = this.used;
   }
 
-  /** The content in its order, from a position of the own bytes and from a held command on. No run is empty. */
+  /** The content in order, from a position in the buffer's own bytes and from a held command on. No run is empty. */
   private runsFrom(position: number, firstHeld: number): ByteRun[] {
     const { bytes, used } = this;
     const runs: ByteRun[] = [];

@@ -22,15 +22,15 @@ export interface Malformation {
 
 /** The string inside which a file ends. */
 export interface UnfinishedString {
-  /** Where its bytes begin in the file. */
+  /** The file offset at which the string's bytes begin. */
   readonly offset: number;
-  /** The length that its header announces. */
+  /** The length that the string's header announces. */
   readonly length: number;
-  /** The checksum of the file before its command. */
+  /** The checksum of the file before the string's command. */
   readonly checksum: number;
-  /** The command up to that header. */
+  /** The command up to the string's header. */
   readonly before: Buffer;
-  /** The file after that header. */
+  /** The rest of the file after the string's header. */
   readonly rest: Buffer;
 }
 
@@ -87,14 +87,14 @@ export class CommandReader {
     return this.itemStart;
   }
 
-  /** The checksum of the commands and annotations up to {@link wholeBytes}. */
+  /** The checksum of the commands and annotations up to {@link completeBytes}. */
   get wholeChecksum(): number {
     return this.checksumAt(this.itemStart);
   }
 
   /**
-   * The checksum up to {@link wholeBytes}, or up to its value before the last call of {@link next}. The offsets must not
-   * descend. It is computed on demand, because long ranges are much faster than many short ones.
+   * The checksum up to {@link completeBytes}, or up to its value before the last call of {@link next}. The offsets must not decrease. It is
+   * computed on demand, because long ranges are much faster than many short ones.
    */
   checksumAt(offset: number): number {
     const position = offset - this.bytesBefore;

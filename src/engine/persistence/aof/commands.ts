@@ -1,4 +1,4 @@
-/** BGREWRITEAOF, and the DEBUG subcommands of the append-only log. */
+/** BGREWRITEAOF, and the DEBUG subcommands of the AOF. */
 
 import { integerArgument } from '../../commands/arguments.js';
 import type { Client } from '../../server/clients/client.js';
@@ -43,7 +43,7 @@ function backgroundRewrite({ rewrites }: Aof, { reply, server }: Client): void {
   }
 }
 
-/** Loads the log again. The client waits, and other clients get -LOADING meanwhile. */
+/** Loads the AOF again. The client waits, and other clients get -LOADING meanwhile. */
 function loadAgain(aof: Aof, client: Client): void {
   const { server, reply } = client;
   if (!server.blocking.mayBlock(client)) {

@@ -1,6 +1,6 @@
 /**
- * Verifies the checksums in one file of an append-only log. They are in position marks, and with `aof-checksum` a write without
- * a position ends with the annotation `#CRC:<checksum>`. Each covers all commands and annotations before it.
+ * Verifies the checksums in one file of an AOF. They are in position marks, and with `aof-checksum` a write without a position ends with
+ * the annotation `#CRC:<checksum>`. Each covers all commands and annotations before it.
  *
  * The last one decides, because a deliberate edit is accepted by appending a correct checksum.
  */

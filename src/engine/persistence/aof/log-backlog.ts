@@ -1,4 +1,4 @@
-/** The calls by which a log lets replication use it as a backlog (replication/disk-backlog/). */
+/** The calls by which an AOF lets replication use it as a backlog (replication/disk-backlog/). */
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { BacklogIndex } from './backlog-index.js';
 
@@ -8,7 +8,7 @@ export interface ByteRun {
   readonly end: number;
 }
 
-/** The unwritten bytes of a log since its last mark. */
+/** The unwritten bytes of an AOF since its last mark. */
 export interface LogSection {
   readonly sectionBytes: number;
   /** The section is this range, unless it has large commands, which lie in other buffers. */
@@ -22,11 +22,14 @@ export interface LogSection {
 }
 
 export interface LogBacklog {
-  /** A log opens. @param index null for a new log, and for one that does not end with a mark */
+  /** Called when an AOF opens. @param index null for a new AOF, and for one that does not end with a mark */
   onOpened(index: BacklogIndex | null): void;
-  /** The log continues in this increment. */
+  /** Called when the AOF continues in this increment. */
   onIncrement(sequence: number): void;
-  /** Called at the end of each turn. True if so much of the stream waits for a mark that it should not wait for a write. */
+  /**
+   * Called at the end of each turn. Returns true if so much of the replication stream lacks a position mark that the mark should not wait
+   * for a write.
+   */
   wantsMark(): boolean;
   /**
    * Returns the annotations that go between a section and its mark.
@@ -34,9 +37,9 @@ export interface LogBacklog {
    * @param isAdvance the section follows a mark of the same history and term, so its own mark is a short one
    */
   annotate(position: StreamPosition, section: LogSection, fileBytes: number, isAdvance: boolean): string;
-  /** That mark ends at this length of the file. */
+  /** Called after a mark is added, with the length of the file at its end. */
   onMarked(fileBytes: number): void;
-  /** The operating system has all marks. */
+  /** Called when all marks have been written to the operating system. */
   onWritten(): void;
   onClosed(): void;
 }

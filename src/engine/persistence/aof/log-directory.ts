@@ -1,9 +1,9 @@
 /**
- * The directory of an append-only log: the paths of its files, and the manifest. A new manifest replaces the old one in
- * these steps: temporary file, fsync, rename, fsync of the directory. Until the rename the old manifest is valid.
+ * The directory of an AOF: the paths of its files, and the manifest. A new manifest replaces the old one in these steps: temporary file,
+ * fsync, rename, fsync of the directory. Until the rename the old manifest is valid.
  *
- * Changes of the manifest are made one after the other, each from the result of the one before. So a change that is still
- * under way for an aborted rewrite cannot undo a later one.
+ * Changes of the manifest are made one after the other, each from the result of the one before. So a change that is still in progress for
+ * an aborted rewrite cannot undo a later one.
  */
 import type { ServerConfig } from '../../../base/config/server-config.js';
 import type { Disk, FileHandle } from '../../../base/platform/platform.js';
@@ -30,11 +30,11 @@ import { WatermarkFile } from './watermark.js';
 
 type Done = (error: Error | null) => void;
 
-/** Makes the next manifest from the present one. Null leaves it as it is. @throws the system's error */
+/** Makes the next manifest from the current one. Null leaves it as it is. @throws the system's error */
 export type ManifestChange = (manifest: Manifest) => Manifest | null;
 
 export class LogDirectory {
-  /** The replaced increments that replicas may need. Replication sets this function. */
+  /** Returns the replaced increments that replicas may still need. Replication sets this function. */
   chooseKept: () => readonly LogFile[] = () => [];
   /** Called before a rewrite replaces files that this process has not loaded. */
   beforeReplacingEarlier: () => void = () => undefined;
@@ -45,7 +45,7 @@ export class LogDirectory {
   isOwn = false;
   private isLoaded = false;
   private journalRemovals = 0;
-  /** The first change is under way, and the others wait. */
+  /** The queue of manifest changes. The first is in progress, and the others wait. */
   private readonly changes: { readonly change: ManifestChange; readonly done: Done }[] = [];
 
   constructor(
@@ -73,7 +73,7 @@ export class LogDirectory {
     return this.inDataDirectory(this.config.values.appenddirname);
   }
 
-  /** The path of a file of the log. */
+  /** The path of a file of the AOF. */
   pathOf(name: string): string {
     return `${this.path}/${textFromBytes(name)}`;
   }
@@ -104,8 +104,8 @@ export class LogDirectory {
   }
 
   /**
-   * Creates a file of the log that the manifest does not name yet. A file that a failed rewrite has left under this name is
-   * removed first, because its writer may not have closed it yet.
+   * Creates a file of the AOF that the manifest does not name yet. A file that a failed rewrite has left under this name is removed first,
+   * because its writer may not have closed it yet.
    * @throws the system's error
    */
   create(name: string): FileHandle {
@@ -115,7 +115,7 @@ export class LogDirectory {
   }
 
   /**
-   * Reads the manifest. Without one the log is empty.
+   * Reads the manifest. Without one the AOF is empty.
    * @throws ManifestError, or the system's error
    */
   load(): void {
@@ -126,8 +126,8 @@ export class LogDirectory {
   }
 
   /**
-   * Reads the manifest of an earlier log, if the server has started without one. A rewrite must not take the names of its
-   * files, because a crash could then leave a mixture of both logs.
+   * Reads the manifest of an earlier AOF, if the server has started without one. A rewrite must not take the names of its files, because a
+   * crash could then leave a mixture of both AOFs.
    * @throws the system's error
    */
   loadEarlier(): void {
@@ -139,7 +139,7 @@ export class LogDirectory {
     try {
       if (!this.isLoaded) this.load();
     } catch (error) {
-      // No start can load the files of a damaged manifest, so they may be replaced.
+      // No start can load the files of a corrupt manifest, so they may be replaced.
       if (!(error instanceof ManifestError)) throw error;
       this.isLoaded = true;
     }
@@ -233,7 +233,7 @@ export class LogDirectory {
     this.update((manifest) => (mentionsJournal(manifest) ? withoutJournal(manifest) : null), done);
   }
 
-  /** Cuts a file that is not open, durably. */
+  /** Durably truncates a file that is not open. */
   truncate(path: string, sizeBytes: number, done: Done): void {
     const cut: Done = (error) => (error === null ? this.truncateFile(path, sizeBytes, done) : done(error));
     this.removeJournal((error) => (error === null ? this.watermark.remove(cut) : done(error)));
@@ -292,7 +292,7 @@ export class LogDirectory {
   }
 
   /**
-   * Moves the single log file of a Redis before 7.0 into the directory. After a crash it can be repeated.
+   * Moves the single AOF file of a Redis before 7.0 into the directory. After a crash it can be repeated.
    * @returns false when there is no such file
    * @throws the system's error
    */

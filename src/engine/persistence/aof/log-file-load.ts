@@ -1,7 +1,6 @@
 /**
- * Loads one file of an append-only log in blocks, so that the server can answer clients with -LOADING in between. The
- * file holds commands, sometimes after a snapshot. The file is not changed: for an incomplete file the outcome says
- * where to truncate it.
+ * Loads one file of an AOF in blocks, so that the server can reply -LOADING to clients in between. The file holds commands, sometimes after
+ * a snapshot. The file is not changed: for an incomplete file the outcome says where to truncate it.
  *
  * A replica executes the commands of an incomplete write either all or not at all (unmarked-commands.ts).
  */
@@ -26,7 +25,7 @@ import { FileChecksums } from './file-checksums.js';
 /** How a file ended. `checksum` is that of its valid part. */
 export type FileOutcome =
   | { readonly kind: 'loaded'; readonly checksum: number }
-  /** The file ends inside a command or a transaction. It is valid up to `wholeBytes`. */
+  /** The file ends inside a command or a transaction. It is valid up to `completeBytes`. */
   | {
       readonly kind: 'torn';
       readonly wholeBytes: number;
@@ -69,9 +68,9 @@ export class LogFileLoad {
   private readonly unmarked = new UnmarkedCommands();
   private readonly checksums = new FileChecksums();
   /**
-   * Set when only zeros have followed the last valid byte so far. After a power failure some file systems leave zeros in
-   * the place of the last bytes, which were never durable. They begin with a page, so mostly inside a command. If the file
-   * ends so, it is incomplete, and damaged otherwise.
+   * Set while only zeros have followed the last valid byte. After a power failure some file systems leave zeros instead of the last bytes,
+   * which were never durable. The zeros begin at a page boundary, so mostly inside a command. If they continue to the end, the file is
+   * incomplete; otherwise it is corrupt.
    */
   private unlessZeros: FileOutcome | null = null;
   private readonly delay: KeyDelay;
@@ -212,7 +211,7 @@ export class LogFileLoad {
           const mayWait = this.parts.server.role === 'replica' && position.current !== null;
           position.leave();
           const waits = mayWait || unmarked.count > 0;
-          // A file is cut only before the first waiting command, or before a transaction.
+          // A file is truncated only before the first waiting command, or before a transaction.
           const mayBeCut = (waits && unmarked.count === 0) || request.isWord(0, 'multi');
           const checksum = mayBeCut ? commands.checksumAt(start) : EMPTY_CHECKSUM;
           if (waits) unmarked.add({ request: request.keep(), start, checksum });

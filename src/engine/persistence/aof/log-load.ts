@@ -1,7 +1,6 @@
 /**
- * Loads an append-only log: its base, then its increments, in the order of the manifest. Problems are reported in
- * Redis's words. The caller ends the loading state. An incomplete end is truncated if `aof-load-truncated` allows that;
- * apart from this, files are not changed.
+ * Loads an AOF: its base, then its increments, in the order of the manifest. Errors are reported with Redis's messages. The caller ends the
+ * loading state. An incomplete end is truncated if `aof-load-truncated` allows that; apart from this, files are not changed.
  */
 import { adviceOnNewerCommand } from '../../../data/rdb/newer-formats.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
@@ -29,8 +28,8 @@ export interface LogLoadParts {
 }
 
 /**
- * What follows the last position that a log names. `cut`: the beginning of a write that was not completed, or that another program
- * has cut. `unplaced`: complete writes.
+ * What follows the last replication position that an AOF names. `cut`: the beginning of a write that was not completed, or that another
+ * program has truncated. `unplaced`: complete writes without a position.
  */
 export type LogEnding = 'mark' | 'cut' | 'unplaced';
 
@@ -38,7 +37,7 @@ export type LogEnding = 'mark' | 'cut' | 'unplaced';
 export type LogLoadResult =
   | {
       readonly kind: 'loaded';
-      /** The position of the dataset in the replication stream; null if the log does not say it. */
+      /** The position of the dataset in the replication stream; null if the AOF does not say it. */
       readonly position: StreamPosition | null;
       /** As {@link LoadedPosition.latest}. */
       readonly lastPosition: StreamPosition | null;
@@ -105,7 +104,7 @@ export class LogLoad {
     }
     const startedAtMs = server.platform.clock.monotonicMs();
     const isBase = file === this.parts.manifest.base;
-    // No snapshot is empty. Redis goes on, but the later files would give this copy a position whose data it lacks.
+    // A snapshot is never empty. Redis continues loading, but the later files would give this server a position whose data it lacks.
     const isEmptied = isBase && file.name.endsWith('.rdb') && directory.sizeOf(file.name) === 0;
     if (isEmptied && usesWatermark(server))
       return this.fail(
@@ -165,7 +164,10 @@ export class LogLoad {
     this.keepEnd(name, torn.wholeBytes, () => this.truncate(name, torn.wholeBytes, isLast, next));
   }
 
-  /** A durable group has other copies. A torn write is often due to a full disk, so with checksums the start does not depend on the copy. */
+  /**
+   * Saves a copy of the incomplete end before it is truncated. A durable group has other replicas. A torn write is often due to a full
+   * disk, so with checksums the start does not depend on that copy.
+   */
   private keepEnd(name: string, offset: number, next: () => void): void {
     const { server, directory } = this.parts;
     const { log, config, platform } = server;

@@ -1,4 +1,4 @@
-/** Prepares the files of an append-only log when the server starts: before they are loaded, and for new commands. */
+/** Prepares the files of an AOF when the server starts: before they are loaded, and for new commands. */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
@@ -16,7 +16,7 @@ import {
 } from './manifest.js';
 
 /**
- * Reads the manifest of a log. If there is only the single file of an older Redis, it becomes the log's base.
+ * Reads the manifest of an AOF. If there is only the single file of an older Redis, it becomes the AOF's base.
  * @throws ManifestError, or the system's error
  */
 export function readLogAtStart({ config, log }: Server, directory: LogDirectory): void {
@@ -29,7 +29,7 @@ export function readLogAtStart({ config, log }: Server, directory: LogDirectory)
 }
 
 /**
- * Opens the last file of a log to append to it, or makes the first files. Clients are not served meanwhile.
+ * Opens the last file of an AOF to append to it, or makes the first files. Clients are not served meanwhile.
  * @param done called with the text of the problem, or with the last increment, which is open to append to it
  */
 export function openLogAtStart(

@@ -1,4 +1,4 @@
-/** Finds the last position of an append-only log that meets a condition, without loading the log. */
+/** Finds the last position of an AOF that meets a condition, without loading the AOF. */
 import { RdbError } from '../../../data/rdb/errors.js';
 import type { Server } from '../../server/server.js';
 import { RdbReader } from '../rdb/reader.js';
@@ -22,17 +22,17 @@ export interface LogPoint {
 
 export interface SearchGoal {
   readonly accepts: (position: StreamPosition) => boolean;
-  /** The rest of the log after this accepted position is of no interest. */
+  /** Returns true if the rest of the AOF after this accepted position is of no interest. */
   readonly endsAt: (position: StreamPosition) => boolean;
 }
 
 export class LogSearch implements LogVisitor {
   found: LogPoint | null = null;
-  /** Otherwise only marks follow that point, so the dataset at the end of the log is the same. */
+  /** Whether commands follow the found point. If not, only marks follow it, so the dataset at the end of the AOF is the same. */
   hasLaterCommands = false;
-  /** Some of those commands change data, and are not only records. */
+  /** Whether some of the later commands change data, and are not only records. */
   hasLaterWrites = false;
-  /** The mark after the first of these writes. */
+  /** The position mark after the first later write. */
   firstLaterWrite: StreamPosition | null = null;
   private endsWithMark = true;
   private isTorn = false;
@@ -50,12 +50,12 @@ export class LogSearch implements LogVisitor {
     return this.position.latest;
   }
 
-  /** The last write to the log is complete. */
+  /** Whether the last write to the AOF is complete. */
   get isComplete(): boolean {
     return this.endsWithMark && !this.isTorn;
   }
 
-  /** How the log ends after a cut at a point. A running server knows the forks of its history. */
+  /** How the AOF ends after it is truncated at a point. A running server knows the forks of its history. */
   endAt({ position, fileIndex, bytes, checksum }: LogPoint): LogEnd {
     const { increments } = this.directory.manifest;
     const { sequence } = increments[fileIndex];
@@ -69,7 +69,7 @@ export class LogSearch implements LogVisitor {
     };
   }
 
-  /** @param done gets the reason why the log cannot be trusted, or null */
+  /** @param done gets the reason why the AOF cannot be trusted, or null */
   run(done: (problem: string | null) => void): void {
     const { server, directory } = this;
     const paths = directory.manifest.increments.map(({ name }) => directory.pathOf(name));

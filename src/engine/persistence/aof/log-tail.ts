@@ -1,4 +1,4 @@
-/** The part of an append-only log after a point: it can be copied into a file of its own, and cut off. */
+/** The part of an AOF after a point: it can be copied into a file of its own, and cut off. */
 import { dirname } from 'node:path';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
@@ -16,12 +16,12 @@ export class LogTail {
     private readonly point: LogPoint,
   ) {}
 
-  /** The last file comes first, so that a crash between two cuts leaves no gap in the log. */
+  /** The last file comes first, so that a crash between two cuts leaves no gap in the AOF. */
   get cuts(): { readonly path: string; readonly bytes: number }[] {
     return this.paths.map((path, index) => ({ path, bytes: index === 0 ? this.point.bytes : 0 })).reverse();
   }
 
-  /** The log must be closed. Each cut is durable before the next one. */
+  /** The AOF must be closed. Each cut is durable before the next one. */
   cutOff(done: Done, [cut, ...rest] = this.cuts): void {
     if (cut === undefined) return done(null);
     this.directory.truncate(cut.path, cut.bytes, (error) =>

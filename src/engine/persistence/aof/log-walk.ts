@@ -1,4 +1,4 @@
-/** Reads the files of an append-only log between events, without executing them. */
+/** Reads the files of an AOF between events, without executing them. */
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import { FileBlocks, LARGEST_BLOCK_BYTES } from '../loading/file-blocks.js';
@@ -46,7 +46,7 @@ export function walkIncrements(
   });
 }
 
-/** Reads a file until its end, or until `take` returns false. */
+/** Reads a file until its end, or until `consumeBlock` returns false. */
 export function readBlocks(
   { platform }: Server,
   path: string,

@@ -9,13 +9,13 @@ import { quoteBytes, splitWords, toLowerAscii } from '../../../base/resp/ascii.j
 import { parseSafeInteger } from '../../../base/resp/numbers.js';
 
 export interface LogFile {
-  /** The file's name within the log's directory. */
+  /** The file's name within the AOF's directory. */
   readonly name: string;
   readonly sequence: number;
 }
 
 export interface Manifest {
-  /** The dataset at the last rewrite, or null when the log began empty. */
+  /** The dataset at the last rewrite, or null when the AOF began empty. */
   readonly base: LogFile | null;
   /** The commands since then, in the order in which they are loaded. */
   readonly increments: readonly LogFile[];
@@ -59,7 +59,7 @@ export class ManifestError extends Error {
     super(reason);
   }
 
-  /** The lines for the log, in Redis's words. */
+  /** The lines for the server log, with Redis's wording. */
   get report(): string[] {
     const where =
       this.lineNumber === 0
@@ -163,7 +163,7 @@ export function incrementName(baseName: string, sequence: number): string {
   return `${baseName}.${sequence}.incr.aof`;
 }
 
-/** Adds the file in which the log continues. */
+/** Adds the file in which the AOF continues. */
 export function withIncrement(manifest: Manifest, file: LogFile): Manifest {
   return {
     ...manifest,

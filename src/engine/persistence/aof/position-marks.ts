@@ -1,7 +1,7 @@
 /**
- * The marks that say to which position of the replication stream an append-only log belongs. Every write to the log ends
- * with a mark if the server has a position. So the dataset of a log that ends with a mark is exactly the one at that
- * position, and a replica that loads it can resume the stream from there.
+ * The marks that say to which position of the replication stream an AOF belongs. Every write to the AOF ends with a mark if the server has
+ * a position. So the dataset of an AOF that ends with a mark is exactly the one at that position, and a replica that loads it can resume
+ * the stream from there.
  *
  * A mark is an annotation, which Redis skips. It has one of three forms:
  *
@@ -11,9 +11,9 @@
  *
  * In a durable group the line `#TERM:<term>` precedes each mark of the first form. The term holds until the next such mark.
  *
- * The checksum covers all commands and annotations of the file before the mark. It shows an edit at any place, after which the
- * dataset is not the one at that position. A server that has loaded the edited file goes on with the checksum of the file as
- * it is, so its own marks are valid again. The marks of older releases have no checksum.
+ * The checksum covers all commands and annotations of the file before the mark. It shows an edit at any place, after which the dataset is
+ * not the one at that position. A server that has loaded the edited file continues with the checksum of the file as it is, so its own marks
+ * are valid again. The marks of older releases have no checksum.
  */
 import { writeLatin1 } from '../../../base/resp/byte-ranges.js';
 import { integerLength, writeInteger, writeLineEnd } from '../../../base/resp/number-bytes.js';
@@ -30,19 +30,19 @@ const TERM_PREFIX = '#TERM:';
 const WHOLE = /^([0-9a-zA-Z]{40}):(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
 const ADVANCE = /^\+(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
 
-/** The facts about a log that its next mark depends on. */
+/** The facts about an AOF that its next mark depends on. */
 export interface LogEnd {
-  /** Whether the log names any position, in its base or in a later file. */
+  /** Whether the AOF names any position, in its base or in a later file. */
   readonly isMarked: boolean;
   /** The checksum of the file that is appended to. */
   readonly checksum: number;
-  /** Null unless the log ends with a mark. */
+  /** Null unless the AOF ends with a mark. */
   readonly index: BacklogIndex | null;
 }
 
 export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM, index: null };
 
-/** Where another program has changed a log. */
+/** Where another program has changed an AOF. */
 export type LogEdit = 'last file' | 'earlier file';
 
 /** The line that goes before {@link writeMark}, with its line end; empty if there is none. */
@@ -97,17 +97,17 @@ export function isMarkWith(annotation: string, checksum: string): boolean {
   return isMark(annotation) && annotation.endsWith(`:${checksum}`);
 }
 
-/** The position of the dataset while a log is loaded. */
+/** The position of the dataset while an AOF is loaded. */
 export class LoadedPosition {
   private last: StreamPosition | null = null;
   private isPresent = false;
-  /** Whether the log names any position. */
+  /** Whether the AOF names any position. */
   isMarked = false;
-  /** Null for a log that is as servers have written it. */
+  /** Null for an AOF that is as servers have written it. */
   edit: LogEdit | null = null;
-  /** A command or a transaction after {@link latest} has been executed. One that was cut off has not. */
+  /** Whether a command or a transaction after {@link latest} has been executed. A truncated one does not count. */
   isAhead = false;
-  /** The last position before a mark without one. */
+  /** The last position before a `#REPL:none` mark. */
   private lastNamed: StreamPosition | null = null;
   private isFileChecked = false;
   private nextTerm: string | undefined = undefined;
@@ -123,18 +123,18 @@ export class LoadedPosition {
     return this.current && this.loadedIndex.at(this.current);
   }
 
-  /** The last position that the log names. The dataset has everything up to there, and perhaps further writes. */
+  /** The last position that the AOF names. The dataset has everything up to there, and perhaps further writes. */
   get latest(): StreamPosition | null {
     return this.edit === null ? this.lastNamed : null;
   }
 
-  /** The log has commands after {@link latest} whose write was complete, so they may have been acknowledged. */
+  /** Whether the AOF has commands after {@link latest} whose write was complete, so that they may have been acknowledged. */
   get hasUnplacedWrites(): boolean {
     return this.last === null;
   }
 
   /**
-   * Another file follows.
+   * Called when another file follows.
    * @param wasBase the file that has ended is a base, which ends with its mark
    */
   nextFile(wasBase: boolean): void {
@@ -142,7 +142,7 @@ export class LoadedPosition {
     this.isFileChecked = false;
   }
 
-  /** A snapshot is the dataset now. */
+  /** Called when a snapshot has become the dataset. */
   begin(position: StreamPosition | null): void {
     this.last = position;
     this.isPresent = position !== null;
@@ -151,23 +151,23 @@ export class LoadedPosition {
     this.lastNamed = position ?? this.lastNamed;
   }
 
-  /** A command follows. The position after it is unknown until the next mark. */
+  /** Called when a command follows. The position after it is unknown until the next mark. */
   leave(): void {
     this.isPresent = false;
   }
 
-  /** A command or a whole transaction has been executed. */
+  /** Called when a command or a whole transaction has been executed. */
   noteExecuted(): void {
     this.isAhead = !this.isPresent;
   }
 
-  /** The commands since the last mark were not executed. */
+  /** Called when the commands since the last mark were not executed. */
   stayAtMark(): void {
     this.isPresent = this.last !== null;
   }
 
   /**
-   * Takes an annotation. Returns false if it is no mark.
+   * Handles an annotation. Returns false if it is not a position mark.
    * @param checksum that of the file before the annotation
    */
   take(annotation: string, checksum: number): boolean {

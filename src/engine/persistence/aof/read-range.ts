@@ -4,7 +4,7 @@ import { isSystemError } from '../../../base/platform/system-errors.js';
 
 const BLOCK_BYTES = 1024 * 1024;
 
-/** Ends early at the end of the file. A block is valid until `take` returns, which may throw the system's error. */
+/** Stops early at the end of the file. A block is valid until `consumeBlock` returns, which may throw the system's error. */
 export function readRange(
   disk: Disk,
   path: string,

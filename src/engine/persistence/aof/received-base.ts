@@ -1,4 +1,4 @@
-/** A snapshot that a replica has received can be the base of its new log, so that the dataset is written only once. */
+/** A snapshot that a replica has received can be the base of its new AOF, so that the dataset is written only once. */
 import { DEFAULT_RDB_VERSION } from '../../../data/rdb/format.js';
 import type { Server } from '../../server/server.js';
 import type { SnapshotFacts } from '../loading/keyspace-loader.js';
@@ -7,14 +7,17 @@ import { configuredBackLengths, UnwritableData } from '../snapshot/version-choic
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFile } from '../temporary-files.js';
 
-/** A durable file with exactly the present dataset. Its owner removes it in this turn, unless it has been renamed. */
+/** A durable file with exactly the current dataset. Its owner removes it in this turn, unless it has been renamed. */
 export interface ReceivedSnapshot {
   readonly file: TemporaryFile;
   readonly facts: SnapshotFacts;
   readonly version: number;
 }
 
-/** A restart takes the position from the base. Some masters store none there, or another one than they announce. */
+/**
+ * Whether the snapshot names this replication position. A restart takes the position from the base, but some masters store none there, or a
+ * different one than they announce.
+ */
 export function namesPosition({ facts }: ReceivedSnapshot, position: StreamPosition | null): boolean {
   return (
     position !== null &&
@@ -23,7 +26,7 @@ export function namesPosition({ facts }: ReceivedSnapshot, position: StreamPosit
   );
 }
 
-/** Whether the settings ask for files in another format, for example so that an older Redis can load them. */
+/** Whether the settings require files in another format, for example so that an older Redis can load them. */
 export function needsConversion(
   { version }: ReceivedSnapshot,
   { config }: Server,

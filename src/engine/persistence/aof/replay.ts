@@ -1,13 +1,13 @@
 /**
- * Executes the commands of an append-only file with an internal client. Replies are discarded, nothing is propagated,
- * and access rules do not apply. Expired keys stay visible until the log deletes them.
+ * Executes the commands of an append-only file with an internal client. Replies are discarded, nothing is propagated, and access rules do
+ * not apply. Expired keys stay visible until the AOF deletes them.
  */
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { ReplayWatch, type ReplayError } from '../../server/dispatch/replay-watch.js';
 import type { Server } from '../../server/server.js';
 
-/** The server answers its clients after commands of this duration, however few bytes they have. */
+/** The server replies to its clients after replaying commands for this long, however few bytes they have. */
 const SLICE_MS = 25;
 
 export class Replay {
@@ -18,14 +18,14 @@ export class Replay {
   constructor(private readonly server: Server) {
     this.client = server.clients.createInternal('normal');
     this.client.propagates = false;
-    // A log lacks the writes that were not propagated (redis.set_repl, DEBUG POPULATE), so later commands may meet other data.
+    // An AOF lacks the writes that were not propagated (redis.set_repl, DEBUG POPULATE), so later commands may meet other data.
     this.watch = new ReplayWatch(this.client, {
       mayDiffer: () => true,
       onError: (error) => this.logError(error),
     });
   }
 
-  /** The error after which the load must not go on; null without one. */
+  /** The error after which the load must not continue; null without one. */
   get failure(): ReplayError | null {
     return this.watch.failure;
   }
@@ -44,9 +44,7 @@ export class Replay {
     this.client.database = this.server.keyspace.databases[0];
   }
 
-  /**
-   * Whether a long script is suspended. The following commands wait for it, and the server answers clients meanwhile.
-   */
+  /** Whether a long script is suspended. The following commands wait for it, and the server replies to clients meanwhile. */
   get isSuspended(): boolean {
     return this.server.suspension.isActive;
   }
@@ -56,7 +54,10 @@ export class Replay {
     this.server.suspension.afterwards(callback);
   }
 
-  /** The commands of this call of {@link within} have had their time. The statistics tell that without another look at the clock. */
+  /**
+   * Whether the commands of this call of {@link within} have used up their time slice. The statistics show that without another clock
+   * reading.
+   */
   get isSliceOver(): boolean {
     return this.server.statistics.commandMilliseconds >= this.sliceEndMs;
   }

@@ -1,18 +1,15 @@
 /**
- * One rewrite of an append-only log: a new base with the dataset of one moment, and a new increment for the commands
- * after that moment.
+ * One rewrite of an AOF: a new base with the dataset at one point in time, and a new increment for the commands after that point.
  *
- * 1. The new increment is opened. If the log is in use, the manifest names it.
- * 2. Between two execution units the log continues in the new increment and the snapshot begins. A log that was just
- *    switched on does so at once, unless another snapshot is running: after a full synchronisation, the
- *    commands that a replica applies have to reach the disk through the log, not as part of the base.
- * 3. The snapshot becomes the new base and is made durable. Then the manifest names it. Then the replaced files are
- *    deleted.
+ * 1. The new increment is opened. If the AOF is in use, the manifest names it.
+ * 2. Between two execution units the AOF continues in the new increment and the snapshot begins. An AOF that was just switched on does so
+ *    immediately, unless another snapshot is running: after a full resynchronization, the commands that a replica applies have to reach the
+ *    disk through the increment, not as part of the base.
+ * 3. The snapshot becomes the new base and is made durable. Then the manifest names it. Then the replaced files are deleted.
  *
- * After a full synchronisation the received snapshot takes the place of an own one (received-base.ts).
+ * After a full resynchronization the received snapshot is used instead of a local one (received-base.ts).
  *
- * At every moment the manifest on disk names files that hold the whole dataset. The rewrite can be aborted until its
- * base is in place.
+ * At all times the manifest on disk names files that hold the whole dataset. The rewrite can be aborted until its base is in place.
  */
 import { isError } from '../../../base/platform/is-error.js';
 import type { FileHandle } from '../../../base/platform/platform.js';
@@ -30,9 +27,8 @@ import type { LogDirectory } from './log-directory.js';
 import { nextBase, nextIncrement, withBase, withIncrement, type LogFile } from './manifest.js';
 
 /**
- * The effect of a rewrite on the log. `continue`: the log continues in another file. `begin`: the log was just switched
- * on, and its first file becomes part of it together with the base. `base only`: there is no log, and only a base is
- * written.
+ * The effect of a rewrite on the AOF. `continue`: the AOF continues in another file. `begin`: the AOF was just switched on, and its first
+ * file becomes part of it together with the base. `base only`: there is no AOF, and only a base is written.
  */
 export type RewriteMode = 'continue' | 'begin' | 'base only';
 
@@ -52,9 +48,9 @@ type State = 'preparing' | 'waiting' | 'writing' | 'committing' | 'over';
 
 export class Rewrite {
   private state: State = 'preparing';
-  /** The new increment, until the log continues in it. */
+  /** The new increment, until the AOF continues in it. */
   private handle: FileHandle | null = null;
-  /** The increment of a log that was just switched on. It gets its name together with the base. */
+  /** The increment of an AOF that was just switched on. It gets its name together with the base. */
   private firstIncrement: TemporaryFile | null = null;
   private walk: SnapshotWalk | null = null;
   private file: SnapshotFile | null = null;
@@ -67,7 +63,7 @@ export class Rewrite {
     private readonly directory: LogDirectory,
     private readonly mode: RewriteMode,
     private readonly owner: RewriteOwner,
-    /** Only in the mode `begin`. It is used before {@link begin} returns. */
+    /** A snapshot received from the master, only in the mode `begin`. It is used before {@link begin} returns. */
     private readonly received: TemporaryFile | null,
   ) {}
 
@@ -118,7 +114,7 @@ export class Rewrite {
     else this.adopt(this.received, this.handle);
   }
 
-  /** The manifest on disk has no file of the new name, so the old log stays valid until the commit. */
+  /** The manifest on disk has no file of the new name, so the old AOF stays valid until the commit. */
   private adopt(received: TemporaryFile, increment: FileHandle): void {
     const { server, directory } = this;
     const base = nextBase(directory.manifest, directory.baseName, 'rdb');
@@ -282,8 +278,8 @@ export class Rewrite {
   }
 
   /**
-   * A first increment is removed, because it cannot be loaded without its base. Another one that holds no commands is closed.
-   * If the manifest names it already, the log continues in it after a restart.
+   * A first increment is removed, because it cannot be loaded without its base. Another one that holds no commands is closed. If the
+   * manifest names it already, the AOF continues in it after a restart.
    */
   private discardIncrement(): void {
     this.firstIncrement?.remove();

@@ -1,7 +1,4 @@
-/**
- * Starts the rewrites of an append-only log: on request, when the log has grown, and again after a failure. Keeps their
- * figures for INFO.
- */
+/** Starts the rewrites of an AOF: on request, when the AOF has grown, and again after a failure. Keeps their figures for INFO. */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import type { Server } from '../../server/server.js';
 import type { Snapshots } from '../snapshots.js';
@@ -11,28 +8,28 @@ import { Rewrite, type RewriteMode, type RewriteOwner } from './rewrite.js';
 import { RewriteLimit } from './rewrite-limit.js';
 
 /**
- * A short command can take long, and takes as long again at each start. So its time counts as growth of the log: with the default
- * settings 8 s bring a rewrite. A rewrite is several times faster than this rate, so it adds little to those commands.
+ * A short command can take long, and takes as long again at each start. So its time counts as growth of the AOF: with the default settings
+ * 8 s bring a rewrite. A rewrite is several times faster than this rate, so it adds little to those commands.
  */
 const BYTES_PER_SLOW_WRITE_MS = 8 * 1024;
 
-/** The log that is rewritten. */
+/** The AOF that is rewritten. */
 export interface RewrittenLog {
-  /** The effect that a rewrite has on the log in its present state. */
+  /** The effect that a rewrite has on the AOF in its current state. */
   readonly rewriteMode: RewriteMode;
   readonly sizeBytes: number;
-  /** The size of the log when its base was new. */
+  /** The size of the AOF when its base was new. */
   readonly baseBytes: number;
   /** See {@link RewriteOwner.switchLogTo}. */
   switchTo(handle: FileHandle, mode: RewriteMode): boolean;
-  /** Called when a rewrite has succeeded or failed. Not called after {@link Rewrites.abort}. */
+  /** Called when a rewrite has succeeded or failed. Not called after {@link RewriteScheduler.abort}. */
   onRewriteEnd(mode: RewriteMode, succeeded: boolean): void;
 }
 
 export class Rewrites {
   private current: Rewrite | null = null;
   private isScheduled = false;
-  /** The time of the slow writes that the base contains, and that the base of the running rewrite will. */
+  /** The execution time of the slow writes that the base contains, and of those that the running rewrite's base will contain. */
   private slowMsInBase = 0;
   private slowMsInRewrite = 0;
   private readonly limit: RewriteLimit;
@@ -62,7 +59,7 @@ export class Rewrites {
     return this.isBusyElsewhere || this.server.dispatcher.deniesBlocking;
   }
 
-  /** The size of the log at which a rewrite begins; 0 if none begins by itself. */
+  /** The size of the AOF at which a rewrite begins; 0 if none begins by itself. */
   get dueAtBytes(): number {
     const { values } = this.server.config;
     const percentage = values['auto-aof-rewrite-percentage'];
@@ -82,7 +79,7 @@ export class Rewrites {
     this.beginWith(null);
   }
 
-  /** As {@link begin}. @param received the first base of a log, if that need not be written */
+  /** As {@link begin}. @param received the first base of an AOF, if that need not be written */
   beginWith(received: TemporaryFile | null): void {
     const { server } = this;
     const mode = this.log.rewriteMode;
@@ -95,7 +92,7 @@ export class Rewrites {
     rewrite.begin();
   }
 
-  /** Schedules the rewrite that a client asked for. Earlier failures do not delay it. */
+  /** Schedules the rewrite that a client requested. Earlier failures do not delay it. */
   request(): void {
     this.server.persistenceStatus.aofRewriteFailuresInARow = 0;
     this.schedule();
@@ -119,13 +116,13 @@ export class Rewrites {
     return true;
   }
 
-  /** Begins a rewrite if one is scheduled or the log has grown enough. */
+  /** Begins a rewrite if one is scheduled or the AOF has grown enough. */
   beginIfDue(): void {
     const { persistenceStatus: status, config, log, steadyNowMs: nowMs } = this.server;
     if (this.isRunning || this.isBusyElsewhere || status.loading !== null || status.isDatasetLost) return;
     const failures = status.aofRewriteFailuresInARow;
     if (this.isScheduled) {
-      // A copy does not count in its durable group until it has a log, and a failed log refuses writes.
+      // A replica is not in sync in its durable group until it has an AOF, and a failed AOF refuses writes.
       const isUrgent =
         this.log.rewriteMode === 'begin' &&
         (config.values['min-replicas-to-acknowledge'] > 0 || !status.aofLastWriteOk);

@@ -1,19 +1,19 @@
 /**
- * Commands of a replica's log that no position mark follows yet. They wait for that mark.
+ * Commands of a replica's AOF that no position mark follows yet. They wait for that mark.
  *
- * If the file ends inside a command first, the write was incomplete, for example because of a power failure. The position
- * after the commands that are left of it is unknown. So they are not executed, and the master sends them again.
+ * If the file ends inside a command first, the write was incomplete, for example because of a power failure. The position after the
+ * commands that are left of it is unknown. So they are not executed, and the master sends them again.
  */
 import type { Request } from '../../../base/resp/request.js';
 
-/** More than this is no incomplete write. Another program has written to the log. */
+/** More than this cannot be an incomplete write, so another program has written to the AOF. */
 const LARGEST_WRITE_BYTES = 8 * 1024 * 1024;
 
 export interface LoggedCommand {
   readonly request: Request;
   /** Bytes of the file before the command. */
   readonly start: number;
-  /** The checksum of these bytes, if the command is MULTI or the first one that waits. */
+  /** The checksum of the file before the command, if the command is MULTI or the first one that waits. */
   readonly checksum: number;
 }
 
@@ -27,7 +27,7 @@ export class UnmarkedCommands {
     return this.commands.length - this.executed;
   }
 
-  /** The file must not end here: EXEC is missing. */
+  /** Whether the commands end inside a transaction, so that the file must not end here: EXEC is missing. */
   get endsInTransaction(): boolean {
     return this.isInTransaction;
   }
@@ -37,7 +37,7 @@ export class UnmarkedCommands {
     return this.commands[0].start;
   }
 
-  /** The same for the first one that has not been executed; undefined without one. */
+  /** The file offset of the first command that has not been executed; undefined without one. */
   get nextStart(): number | undefined {
     return this.commands.at(this.executed)?.start;
   }
@@ -54,7 +54,7 @@ export class UnmarkedCommands {
     if (command.start - this.start > LARGEST_WRITE_BYTES) this.release();
   }
 
-  /** The commands are to be executed. */
+  /** Releases the waiting commands for execution. */
   release(): void {
     if (this.count > 0) this.isReleased = true;
   }

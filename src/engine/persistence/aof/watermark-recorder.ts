@@ -1,11 +1,11 @@
-/** Keeps the watermark of an open log current (watermark.ts). An idle log causes no work, although it gets position marks. */
+/** Keeps the watermark of an open AOF current (watermark.ts). An idle AOF causes no work, although it gets position marks. */
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
 import type { AppendLog } from './append-log.js';
 import type { LogDirectory } from './log-directory.js';
 import type { AcknowledgedWrite, Watermark } from './watermark.js';
 
-/** Bounds the cost under `appendfsync always`. */
+/** The minimum interval between two updates, which bounds the cost under `appendfsync always`. */
 const SHORTEST_INTERVAL_MS = 50;
 const LF = 10;
 
@@ -50,7 +50,7 @@ export class WatermarkRecorder {
     this.directory.watermark.close();
   }
 
-  /** Called after each fsync and periodically, while a restart would load this log. */
+  /** Called after each fsync and periodically, while a restart would load this AOF. */
   update(log: AppendLog): void {
     const { server } = this;
     if (!usesWatermark(server)) return;
@@ -102,7 +102,10 @@ export class WatermarkRecorder {
     directory.watermark.write({ increments: this.increments, acknowledged, ...this.base });
   }
 
-  /** A write behind the end of a truncated file restores its size, and leaves zeros in the place of the earlier line end. */
+  /**
+   * Detects a truncation by another process. A write beyond the end of a truncated file restores its size, but leaves zeros where the
+   * earlier line end was.
+   */
   private probeForHole(increment: OpenIncrement, name: string, earlierBytes: number): void {
     // An unreadable file proves no truncation. The next load reports it.
     this.server.platform.disk.open(this.directory.pathOf(name), 'read', (_error, handle) => {

@@ -1,9 +1,9 @@
 /**
- * The watermark of an append-only log: how many bytes of each increment were synced. A truncated log is still a valid one, so only
- * this record shows that it has lost writes.
+ * The watermark of an AOF: how many bytes of each increment were synced. A truncated AOF is still a valid one, so only this record shows
+ * that it has lost writes.
  *
- * The file is a lower bound. It is written after the log's fsync and needs none itself, but it must be durably removed before the
- * log is truncated on purpose. It is overwritten in place, which also works on a full disk.
+ * The file is a lower bound. It is written after the AOF's fsync and needs none itself, but it must be durably removed before the AOF is
+ * truncated on purpose. It is overwritten in place, which also works on a full disk.
  */
 import { dirname } from 'node:path';
 import * as v from 'valibot';
@@ -16,7 +16,7 @@ import { isEmptyManifest, logPathPrefix, type LogFile, type Manifest } from './m
 const LOST_WRITES = 'The AOF has lost synced writes';
 
 const watermarkShape = v.object({
-  /** The identity of the directory. In a copy of a running server's files the watermark may be newer than the log. */
+  /** The identity of the directory. In a copy of a running server's files the watermark may be newer than the AOF. */
   directory: v.string(),
   /** The identity of this file, and the times of the base. They expose a copy that is put back into the same directory. */
   file: v.optional(v.string()),
@@ -27,7 +27,7 @@ const watermarkShape = v.object({
   increments: v.array(v.object({ sequence: count, syncedBytes: count })),
   /** The last write that this server has acknowledged as the master of a durable group. */
   acknowledged: v.nullable(v.object({ term: v.string(), offset: count })),
-  /** An operator has shortened the log, or has accepted that it is shorter. */
+  /** Set when an operator has shortened the AOF, or has accepted that it is shorter. */
   isLossAccepted: v.optional(v.boolean()),
 });
 
@@ -36,10 +36,10 @@ export type AcknowledgedWrite = NonNullable<Watermark['acknowledged']>;
 
 export interface LostWrites {
   readonly text: string;
-  /** Later increments have writes, so the log is not even an earlier state of the dataset. */
+  /** Whether later increments have writes, so that the AOF is not even an earlier state of the dataset. */
   readonly isGap: boolean;
   readonly isAccepted: boolean;
-  /** The files were restored from a copy of a running server, which took the watermark later than the log. Never with a gap. */
+  /** The files were restored from a copy of a running server, which took the watermark later than the AOF. Never with a gap. */
   readonly isRestoredCopy: boolean;
 }
 
@@ -78,7 +78,10 @@ export class WatermarkFile {
     handle.writeSync(Buffer.from(`${json}\n${checksumOf(json)}\n`, 'latin1'));
   }
 
-  /** Lets the next start load the log as it is. The lengths stay, because its group must still not rely on it. @throws the system's error */
+  /**
+   * Lets the next start load the AOF as it is. The lengths stay, because its group must still not rely on it.
+   * @throws the system's error
+   */
   acceptLoss(): void {
     const watermark = this.read();
     if (watermark !== null) this.write({ ...watermark, isLossAccepted: true });
@@ -135,7 +138,10 @@ export class WatermarkFile {
     return null;
   }
 
-  /** Why an increment must not be cut to its valid bytes, as after a crash; null if the rest may never have been synced. @throws the system's error */
+  /**
+   * The reason why an increment must not be truncated to its valid bytes, as after a crash; null if the rest may never have been synced.
+   * @throws the system's error
+   */
   objectionToCut({ name, sequence }: LogFile, validBytes: number): string | null {
     const watermark = this.read();
     const syncedBytes = watermark?.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
@@ -143,7 +149,10 @@ export class WatermarkFile {
     return `${LOST_WRITES}: only ${validBytes} of at least ${syncedBytes} bytes of the append only file ${name} are valid`;
   }
 
-  /** A restore makes new files, or overwrites all of them. Only the latter changes a base, which a server never writes again. */
+  /**
+   * Whether the files were restored from a copy. A restore creates new files, or overwrites all of them. Only the latter changes a base,
+   * which a server never writes again.
+   */
   private isRestored({ file, baseSequence, baseTimes }: Watermark, { base, increments }: Manifest): boolean {
     if (file !== undefined && file !== this.fileId) return true;
     if (baseTimes === undefined || base?.sequence !== baseSequence) return false;
@@ -151,7 +160,7 @@ export class WatermarkFile {
     const [present, own] = [timesOf(this.pathOf(base.name)), timesOf(this.path)];
     if (present === null || own === null || present.changedMs === baseTimes.changedMs) return false;
     if (present.modifiedMs !== baseTimes.modifiedMs) return true;
-    // A copy that keeps the times looks like a change of the owner. But a log that was truncated is younger than its watermark.
+    // A copy that keeps the times looks like a change of the owner. But an AOF that was truncated is younger than its watermark.
     return increments.every(
       ({ name }) => (timesOf(this.pathOf(name))?.modifiedMs ?? Infinity) <= own.modifiedMs,
     );

@@ -1,6 +1,6 @@
 /**
- * Tells a file that ends inside a string from one in which the string's length is corrupt. Both look the same
- * at first, but truncating the second would delete all later writes.
+ * Distinguishes a file that ends inside a string from one in which the string's length is corrupt. Both look the same at first, but
+ * truncating the second would delete all later writes.
  */
 import { extendChecksum, rewindChecksum } from './checksum.js';
 import { CommandReader, type UnfinishedString } from './command-reader.js';

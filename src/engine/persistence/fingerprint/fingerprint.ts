@@ -5,7 +5,7 @@
 import type { Hasher } from './hasher.js';
 
 export const BUCKET_BYTES = 8;
-/** In the place of a database: the "key" is a function library. */
+/** Used instead of a database number: the "key" is a function library. */
 export const FUNCTIONS = -1;
 const MOST_LISTED_KEYS = 10_000;
 const LONGEST_NAME_BYTES = 256;

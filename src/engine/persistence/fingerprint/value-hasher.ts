@@ -18,13 +18,13 @@ import { Hasher } from './hasher.js';
 
 /** The work of a step. It also divides long strings, so it is part of the result. */
 const STEP_BYTES = 16 * 1024;
-/** An element takes as long as so many more bytes. */
+/** The fixed cost of an element, expressed in bytes of work. */
 const ELEMENT_COST_BYTES = 48;
 
 const element = new Hasher();
 
 export class ValueHasher {
-  /** The caller resets it, and may add the key first. */
+  /** The caller resets this hasher, and may add the key first. */
   readonly hasher = new Hasher();
   /** The work of the last step. */
   workBytes = 0;
@@ -152,7 +152,7 @@ export class ValueHasher {
         this.addId(pending.current.id);
         hasher.text(pending.consumer?.name ?? '');
         if (!this.endsStep(ELEMENT_COST_BYTES)) continue;
-        // Commands choose other entries during the pause.
+        // The id is copied, because commands may select other entries during the pause.
         const last = new StreamId().set(pending.current.id);
         yield;
         pending.find(last);
@@ -161,7 +161,7 @@ export class ValueHasher {
     }
   }
 
-  /** Returns the work. */
+  /** Hashes the fields of the current stream entry, and returns the work in bytes. */
   private addFields(cursor: Stream['cursor']): number {
     let workBytes = 0;
     for (let i = 0; i < cursor.fieldCount; i++) {

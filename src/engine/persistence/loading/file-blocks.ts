@@ -14,7 +14,7 @@ type BlockCallback = (error: Error | null, block: Buffer) => void;
 export class FileBlocks {
   /** Two buffers in turn, because new memory for each block costs more than reading it. */
   private readonly buffers: Buffer[] = [];
-  /** They replace the buffers in a long load; see {@link renewChunk}. */
+  /** In a long load these chunks replace the two buffers; see {@link renewChunk}. */
   private readonly chunks = [NO_BYTES, NO_BYTES];
   private reads = 0;
   private requestedBytes = 0;
@@ -45,7 +45,7 @@ export class FileBlocks {
   /** Nothing is called back afterwards. */
   close(): void {
     this.waiting = null;
-    // The callback comes after that of a read in progress.
+    // The callback of `close` runs after that of a read in progress, so the chunks are no longer in use.
     this.handle.close(() => this.chunks.splice(0).forEach(freeBlock));
   }
 

@@ -1,7 +1,4 @@
-/**
- * Loads a snapshot file in blocks, so that the server can answer clients with -LOADING in between. The file itself is
- * never changed.
- */
+/** Loads a snapshot file in blocks, so that the server can reply -LOADING to clients in between. The file itself is never changed. */
 
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { RdbError } from '../../../data/rdb/errors.js';

@@ -67,7 +67,7 @@ export interface ExpiredKey {
 export class KeyspaceLoader implements RdbSink {
   readonly reader: RdbReader;
   keysLoaded = 0;
-  /** The keys of the databases that have begun. */
+  /** The total number of keys announced by the databases so far. */
   keysAnnounced = 0;
   keysExpired = 0;
   emptyKeysSkipped = 0;
@@ -85,7 +85,7 @@ export class KeyspaceLoader implements RdbSink {
     private readonly options: LoadOptions,
     private readonly log: Logger,
   ) {
-    // The new data need the memory of the old ones.
+    // Frees the old data first, because the new data need their memory.
     while (keyspace.freeDiscarded(Infinity) || freePostponedBlocks(Infinity));
     this.database = keyspace.databases[0];
     this.entry = new Entry(this.database);
@@ -168,7 +168,7 @@ export class KeyspaceLoader implements RdbSink {
   }
 
   onEmptyKey(key: string): void {
-    // Only the first ones are logged, because a file may be full of them.
+    // Only the first empty keys are logged, because a file may be full of them.
     if (this.emptyKeysSkipped++ < 10) this.log.notice(`rdbLoadObject skipping empty key: ${key}`);
   }
 

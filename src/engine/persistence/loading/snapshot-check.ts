@@ -9,7 +9,7 @@ import { databaseOf } from './keyspace-loader.js';
 
 export class SnapshotCheck implements RdbSink {
   readonly reader: RdbReader;
-  /** As in a load. */
+  /** The number of keys checked so far, counted as in a load. */
   keysLoaded = 0;
   keysAnnounced = 0;
   private readonly functions: string[] = [];
@@ -23,12 +23,12 @@ export class SnapshotCheck implements RdbSink {
     });
   }
 
-  /** Checks the next bytes. Returns the reason against the snapshot, or null. */
+  /** Checks the next bytes. Returns the reason why the snapshot cannot be loaded, or null. */
   push(bytes: Buffer): string | null {
     return this.reader.isComplete ? null : refusalOf(() => this.reader.push(bytes));
   }
 
-  /** All bytes were pushed. Returns the reason against the snapshot, or null. */
+  /** Called after the last bytes. Returns the reason why the snapshot cannot be loaded, or null. */
   end(): string | null {
     return refusalOf(() => this.reader.end()) ?? this.server.functions?.check(this.functions) ?? null;
   }
@@ -41,7 +41,7 @@ export class SnapshotCheck implements RdbSink {
     databaseOf(this.server.keyspace, index, this.reader);
   }
 
-  // A load refuses nothing of the following once the reader has accepted it.
+  // The following items need no check, because a load never refuses them once the reader has accepted them.
 
   onAux(): void {}
   onSizeHint(keys: number): void {
@@ -56,7 +56,7 @@ export class SnapshotCheck implements RdbSink {
   onEnd(): void {}
 }
 
-/** Runs a reader. Returns the reason against its snapshot, or null. */
+/** Runs a reader. Returns the reason why its snapshot cannot be loaded, or null. */
 export function refusalOf(read: () => void): string | null {
   try {
     read();

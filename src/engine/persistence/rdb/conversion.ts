@@ -1,4 +1,4 @@
-/** Decides in which form a value reaches a server, and converts the values that the server cannot take as they are. */
+/** Decides in which form a value is sent to a server, and converts the values that the server cannot accept as they are. */
 import type { DetachedValue } from '../../../data/keyspace/value.js';
 import { DumpEncoder } from './dump-payload.js';
 import { withLoadedValue } from './value-extent.js';
@@ -18,9 +18,9 @@ import { STREAM } from '../../../data/value-types/stream/type.js';
 import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { RawEntry } from './entry-scanner.js';
 
-/** A server answers nobody while it decodes a payload. A larger value is sent as commands. */
+/** A server replies to nobody while it decodes a payload, so a larger value is sent as commands. */
 const LARGEST_PAYLOAD_BYTES = 16 * 1024 * 1024;
-/** Commands lose the times of consumers. Servers accept arguments of 512 MB. */
+/** Streams have a higher limit, because commands lose the times of consumers. Servers accept arguments of 512 MB. */
 const LARGEST_STREAM_PAYLOAD_BYTES = 256 * 1024 * 1024;
 
 const input = new RdbInput();
@@ -35,12 +35,12 @@ export function versionOf({ type, version }: RawEntry): number {
   return type === ValueTypeCode.ValkeyHashWithExpiry ? VALKEY_VERSION : NEWEST_REDIS_VERSION;
 }
 
-/** Whether Vedette cannot decode the value. Only a server that has its type takes it. */
+/** Whether Vedette cannot decode the value. Only a server that has its type accepts it. */
 export function isForeign(type: ValueTypeCode): boolean {
   return type === ValueTypeCode.Module || type === ValueTypeCode.Array;
 }
 
-/** Decodes a value that is not foreign for the time of a call. Throws MalformedPart. */
+/** Decodes a value that is not foreign, for the duration of a call. Throws MalformedPart. */
 export function withValue<Result>(entry: RawEntry, use: (value: DetachedValue) => Result): Result {
   input.restart(entry.bytes, entry.end);
   input.rewind(entry.valueStart);
@@ -82,7 +82,7 @@ export class Conversion {
     const { type } = entry;
     if (type === ValueTypeCode.String) return entry.stringBytes <= LONGEST_STRING_BYTES;
     if (isForeign(type)) return true;
-    // Stock servers abort on a listpack with the other form of back lengths, which only long elements have.
+    // Redis and Valkey abort on a listpack with the other form of back lengths, which only long elements have.
     const mayHaveBorderElement =
       type >= ValueTypeCode.Stream && entry.longestStringBytes >= SHORTEST_BORDER_BYTES;
     if (mayHaveBorderElement || hasFieldExpiry(type) || isTooLarge(entry, this.maxPayloadBytes)) return false;

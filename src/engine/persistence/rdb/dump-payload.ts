@@ -173,7 +173,7 @@ export function decodePayloadIn(
   verifyChecksum: boolean,
 ): DecodedDump<DetachedValue> {
   if (bytes !== workspace && end - start <= LONGEST_STRING) {
-    // Then neither the checksum nor the value needs a copy of its own.
+    // In the workspace neither the checksum nor the value needs a separate copy.
     copyBytes(bytes, start, workspace, WINDOW, end - start);
     return decodePayloadIn(input, workspace, WINDOW, WINDOW + end - start, limits, verifyChecksum);
   }
@@ -252,7 +252,7 @@ function isFooterRight(bytes: Buffer, start: number, end: number, verifyChecksum
   return crc.equals(bytes, footer + 2) || hasNoChecksum(bytes, end);
 }
 
-/** Redis 8 leaves out the checksums of the payloads that it sends with whole slots, and passes them on to its replicas. */
+/** Redis 8 omits the checksums of the payloads that it sends in an atomic slot migration, and passes those payloads on to its replicas. */
 export function hasNoChecksum(payload: Buffer, length: number): boolean {
   const footer = length - FOOTER_BYTES;
   return dialectOf(payload.readUInt16LE(footer)) === 'redis' && payload.readBigUInt64LE(footer + 2) === 0n;

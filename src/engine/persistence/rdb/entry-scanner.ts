@@ -91,7 +91,7 @@ export class EntryScanner {
     if (!reader.isComplete) reader.resume();
     reader.end();
     this.addRest(reader.takeRest());
-    // The base of an append-only file of old servers looks like this. Its commands would be lost.
+    // Trailing data are refused, because old servers' AOF files have commands after the snapshot, and those would be lost.
     if (this.rest !== '' && !END_MARK.test(this.rest))
       throw new RdbError('corrupt', 'More bytes follow the snapshot', reader.offset);
   }
@@ -125,7 +125,9 @@ export class EntryScanner {
     entry.valueStart = input.mark;
   }
 
-  /** Makes the entry an ordinary hash, because its target lacks the template. Returns an input that stands before the new value. */
+  /**
+   * Converts the entry to an ordinary hash, because its target lacks the template. Returns an input that is positioned at the new value.
+   */
   private withoutTemplate(snapshot: RdbInput): RdbInput {
     const { type, keyText } = this.entry;
     const { output, input } = this.rewritten;

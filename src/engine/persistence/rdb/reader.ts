@@ -24,7 +24,7 @@ import { loadWhole, type Load } from '../../../data/value-types/index.js';
 /** A key with its attributes in the snapshot. */
 export interface RdbEntry {
   readonly key: string;
-  /** The same key. Valid only while the sink is called. */
+  /** The key as a range of bytes. Valid only while the sink is called. */
   readonly keyBytes: ByteRange;
   readonly value: DetachedValue;
   /** Unix time in milliseconds; -1 for none. */
@@ -58,13 +58,13 @@ export interface RdbReaderOptions {
   readonly limits: EncodingLimits;
   /** False ignores the checksum (`rdbchecksum no`). */
   readonly verifyChecksum: boolean;
-  /** The sink keeps no entry, and lets a key take each value or frees it. Then the reader need not copy either. */
+  /** The sink keeps no entry, and either moves each value into a key or frees it. The reader then need not copy them. */
   readonly lendsEntries?: boolean;
   /** Reads each entry from its type byte on, and the sink gets none. After UNDERFLOW it is called again with more bytes. */
   readonly takeEntry?: (input: RdbInput, expireAtMs: number) => void;
 }
 
-/** An entry that is reused, and makes the text of its key only if it is asked for it. */
+/** A reused entry, which creates the text of its key only on demand. */
 class LentEntry implements RdbEntry {
   readonly keyBytes = new ByteRange();
   expireAtMs = -1;
@@ -105,16 +105,16 @@ export class RdbReader {
   private isPaused = false;
   /** The position in the input's window up to which the checksum is calculated. */
   private checksummedTo = 0;
-  /** The position in that window at which reading goes on if the input ends. */
+  /** The position in that window at which reading continues if the input ends. */
   private itemMark = 0;
-  /** `takeEntry` reads an incomplete entry again from its start. Waiting for more bytes each time keeps that work linear. */
+  /** `readRawEntry` reads an incomplete entry again from its start. Waiting for more bytes each time keeps that work linear. */
   private awaitedBytes = 0;
 
   private readonly slotImports: string[] = [];
   private moduleName = '';
   private readonly entry: LentEntry;
   private readonly key: ByteRange;
-  /** For the next value that is read in one call. */
+  /** The value object for the next value that is read in one call. */
   private wholeValue: DetachedValue;
   private type = ValueTypeCode.String;
   private load: Load | null = null;

@@ -10,7 +10,7 @@ import { readModuleName } from './module-data.js';
 /** The module that is built into Redis 8. */
 const VECTOR_SET_MODULE = 'vectorset';
 
-/** Throws MalformedPart for such a type, and reads nothing for any other. The input stands before the value. */
+/** Throws MalformedPart for an unsupported type, and reads nothing for any other. The input is positioned at the value. */
 export function beginSupportedLoad(type: ValueTypeCode, input: RdbInput, limits: EncodingLimits): Load {
   if (type === ValueTypeCode.Array) unsupported(describeMissingType('an array of Redis 8'));
   if (type !== ValueTypeCode.Module) return beginLoad(type, input.version, limits);

@@ -14,7 +14,7 @@ import { readModuleName, skipModuleValue } from './module-data.js';
 const STREAM_ID_BYTES = 16;
 const TIME_BYTES = 8;
 
-/** Decodes the next value of the input for the time of a call. Throws as the input does. */
+/** Decodes the next value of the input, for the duration of a call. Throws as the input does. */
 export function withLoadedValue<Result>(
   input: RdbInput,
   type: ValueTypeCode,
@@ -30,9 +30,9 @@ export function withLoadedValue<Result>(
   }
 }
 
-/** The fields describe the last value. */
+/** Measures values. The fields describe the last measured value. */
 export class ValueExtent {
-  /** The expanded lengths of its longest string, and of all its strings. */
+  /** The expanded length of the value's longest string, and of all its strings. */
   longestStringBytes = 0;
   stringBytes = 0;
   /** The elements, pairs or nodes of a collection that is not one packed string. */
@@ -41,7 +41,7 @@ export class ValueExtent {
   moduleName = '';
   private input = new RdbInput();
 
-  /** Moves the input behind the value. Throws as the input does. */
+  /** Moves the input past the value. Throws as the input does. */
   measure(input: RdbInput, type: ValueTypeCode): void {
     this.input = input;
     this.longestStringBytes = this.stringBytes = this.itemCount = 0;

@@ -9,7 +9,7 @@ import { NO_STEPS, type Steps } from '../../../data/value-types/value-type.js';
 export type WrittenKey = string | Entry;
 
 /**
- * Writes the type and the key at once, and returns the steps that write the value.
+ * Writes the type and the key immediately, and returns the steps that write the value.
  * @param key null for a payload
  */
 export function beginValue(output: RdbOutput, key: WrittenKey | null, value: Value): Steps {

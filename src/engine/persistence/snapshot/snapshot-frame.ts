@@ -78,14 +78,14 @@ export const SESSIONS_FIELD = 'sessions';
 export const MIGRATION_FIELD = 'migration';
 /** A field of Vedette: the replication histories whose writes the dataset has. */
 export const HISTORIES_FIELD = 'repl-histories';
-/** A field of Vedette: a replica has written the snapshot itself, and has not received it from its master. */
+/** A field of Vedette: set if a replica has written the snapshot itself, and has not received it from its master. */
 export const BY_REPLICA_FIELD = 'saved-by-replica';
 /** A field of Vedette: the id of the member whose server has saved this snapshot as its own file. */
 export const BY_MEMBER_FIELD = 'saved-by-member';
 /** A field of Vedette: a migration's next writes may need the expired keys. */
 export const KEEPS_EXPIRED_FIELD = 'keeps-expired';
 
-/** A field of Redis 8: the move of whole slots that was running. */
+/** A field of Redis 8: the atomic slot migration that was running. */
 export const REDIS_MOVE_FIELD = 'cluster-asm-task';
 /** The fields about slot moves. */
 export const MOVE_FIELDS: readonly string[] = [OPEN_IMPORTS_FIELD, REDIS_MOVE_FIELD, VALKEY_IMPORT_FIELD];

@@ -77,9 +77,9 @@ interface LargeEntry {
 }
 
 const SLICE_BYTES = 128 * 1024;
-/** The work for a key is about that for so many bytes of a value. */
+/** The fixed cost of a key, expressed in bytes of work. */
 const KEY_COST_BYTES = 32;
-/** The work for looking through a page of records. */
+/** The cost of scanning a page of records, expressed in bytes of work. */
 const PAGE_COST_BYTES = 1024;
 
 export class SnapshotWalk implements SnapshotObserver {
@@ -195,7 +195,7 @@ export class SnapshotWalk implements SnapshotObserver {
     this.output.recycle(bytes);
   }
 
-  /** Aborts the snapshot. The receiver is told, and nothing is called afterwards. */
+  /** Aborts the snapshot. The receiver is notified, and nothing is called afterwards. */
   abort(reason: string): void {
     if (!this.isRunning) return;
     this.end();

@@ -1,4 +1,4 @@
-/** Chooses the oldest version of a dialect that holds a value or a dataset, or tells which key it cannot hold. */
+/** Chooses the oldest RDB version of a dialect that can hold a value or a dataset, or reports which key it cannot hold. */
 import type { ServerConfig } from '../../../base/config/server-config.js';
 import type { Keyspace } from '../../../data/keyspace/keyspace.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
@@ -26,7 +26,7 @@ export interface ExtendedKey {
 /** The server or the file for which data are written. */
 export interface Reader {
   readonly dialect: Dialect;
-  /** Its name in errors. */
+  /** The reader's name in error messages. */
   readonly name: string;
 }
 
@@ -67,8 +67,8 @@ export function cannotHold({ databaseIndex, key, extension }: ExtendedKey, reade
 }
 
 /**
- * The back lengths for a reader whose release is not known.
- * @param isRecent the reader is taken for Redis 8.8 or Valkey 9.1, unless `rdb-back-lengths` says otherwise
+ * The form of listpack back lengths for a reader whose release is not known.
+ * @param isRecent the reader is assumed to be Redis 8.8 or Valkey 9.1, unless `rdb-back-lengths` says otherwise
  */
 export function configuredBackLengths(
   { values }: ServerConfig,

@@ -11,9 +11,9 @@ import type { Scripting } from '../scripting.js';
 import type { Library } from './library.js';
 
 const RESTORE_POLICIES: readonly RestorePolicy[] = ['flush', 'append', 'replace'];
-/** FUNCTION RESTORE holds the expanded sources so many times: as bytes, as text, and in the payload for replicas. */
+/** FUNCTION RESTORE holds this many copies of the expanded sources: as bytes, as text, and in the payload for replicas. */
 const SOURCE_COPIES = 6;
-/** The most memory that a byte of a source takes while it is compiled. */
+/** The maximum memory that one byte of source needs while it is compiled. */
 const COMPILED_BYTES = 200;
 
 export function functionCommands(scripting: Scripting): CommandSpec[] {

@@ -18,7 +18,7 @@ const LAX_NUMBER =
   /-?(?:0[xX]([0-9a-fA-F]+)|inf(?:inity)?|nan|(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)/iy;
 const INVALID_NUMBER = /^(?:inf|nan)/i;
 const LONGEST_PLAIN_NUMBER = 20;
-/** In the place of a character after the end of the text. */
+/** Returned instead of a character after the end of the text. */
 const END = -1;
 /** The letters after a backslash, and the characters that they stand for. */
 const ESCAPE_LETTERS = '"\\/bfnrt';
@@ -127,7 +127,7 @@ export class JsonDecoder {
     this.fail(expected, type === 'object' ? 'T_NULL' : `T_${type.toUpperCase()}`, start);
   }
 
-  /** Skips blanks, and returns the first character of the next token. */
+  /** Skips spaces, and returns the first character of the next token. */
   private peek(): number {
     for (; this.position < this.end; this.position++) {
       const code = this.bytes[this.position];

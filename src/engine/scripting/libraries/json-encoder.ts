@@ -28,7 +28,7 @@ const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
   '\\': '\\\\',
   '/': '\\/',
 };
-/** By byte; null for one that needs no escape. */
+/** The escape sequence for each byte; null for a byte that needs none. */
 const ESCAPES = Array.from({ length: 256 }, (_, code) => escapeOf(String.fromCharCode(code)));
 
 export class JsonEncoder {

@@ -28,7 +28,7 @@ export class CallbackFrame {
     readonly results: ResultTarget,
     /** The first stack position for the functions that it calls. */
     readonly stackFrom: number,
-    /** They count as memory of the script while the function runs. */
+    /** The arguments count as memory of the script while the function runs. */
     readonly args: readonly LuaValue[],
   ) {}
 }
@@ -52,10 +52,10 @@ export const TO_CALLBACK: ResultTarget = { kind: 'callback', at: 0, count: -1 };
 
 const LARGEST_KEPT_STACK = 256;
 const EMPTY_STACK: LuaValue[] = [...new Array<undefined>(LARGEST_KEPT_STACK)];
-/** A value in a list of arguments. */
+/** The estimated memory of a value in a list of arguments. */
 export const VALUE_BYTES = 8;
 const COROUTINE_BYTES = 600;
-/** A place on the stack, with its share of the frames. */
+/** The estimated memory of a stack slot, with its share of the frames. */
 const STACK_PLACE_BYTES = 48;
 
 export class Coroutine {
@@ -81,7 +81,7 @@ export class Coroutine {
     return bytes;
   }
 
-  /** Gives the stack at least this many places. */
+  /** Gives the stack at least this many slots. */
   reserve(length: number): void {
     const { stack } = this;
     while (stack.length < length) {

@@ -19,12 +19,12 @@ export interface OperandName {
 /** A compiled function. */
 export interface Prototype {
   readonly chunkName: string;
-  /** That of its syntax tree. */
+  /** The function's number in the syntax tree. */
   readonly number: number;
   /** The instructions (see `Op` in interpreter.ts). */
   readonly code: Int32Array;
   readonly constants: readonly LuaValue[];
-  /** Of a chunk: the {@link Closure.chunkValues} with which each run begins. */
+  /** For a chunk: the {@link Closure.chunkValues} with which each run begins. */
   readonly chunkValues: readonly LuaValue[];
   readonly prototypes: readonly Prototype[];
   readonly upvalues: readonly UpvalueSource[];
@@ -103,8 +103,8 @@ export class InPlaceFunction {
 }
 
 /**
- * A function written in TypeScript that calls functions of the script, such as sort, gsub and pcall. If it needs no such
- * call, it may return its results at once.
+ * A function written in TypeScript that calls functions of the script, such as sort, gsub and pcall. If it needs no such call, it may
+ * return its results immediately.
  */
 export class CallbackFunction {
   readonly typeName = 'function';

@@ -34,7 +34,7 @@ export class Heap {
     return this.allocatedBytes > this.limitBytes * MEASUREMENT_SHARE;
   }
 
-  /** One library function or command has allocated more than the limit, without a chance for a measurement. */
+  /** Whether one library function or command has allocated more than the limit, without a chance for a measurement. */
   get isExhausted(): boolean {
     return this.allocatedBytes > this.limitBytes * (1 + MEASUREMENT_SHARE);
   }

@@ -48,7 +48,7 @@ export const enum Op {
   GetChunkValue,
   /** value a of the chunk = R|K[b] */
   SetChunkValue,
-  /** R[a] = global K[b]; c = 1: the next instruction reads a constant key of it, and may be executed along */
+  /** R[a] = global K[b]; c = 1: the next instruction reads a constant key of it, and may be executed in the same step */
   GetGlobal,
   /** global K[a] = R|K[b] */
   SetGlobal,
@@ -112,7 +112,7 @@ const enum CallList {
   Site,
   /** The index of the function among the values of the chunk, or -1. */
   ChunkValue,
-  /** The length of the rest. */
+  /** The length of the remaining operand list. */
   Length,
   /** Pairs of a register and the operand R|K that it gets before the call. */
   Moves,

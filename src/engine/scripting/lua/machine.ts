@@ -1,6 +1,6 @@
 /**
- * A Lua machine: the globals, the coroutines and the running script. It works in slices: {@link Machine.run} does a given
- * amount of work and returns, wherever the script is. The next call goes on from there.
+ * A Lua machine: the globals, the coroutines and the running script. It works in slices: {@link Machine.run} does a given amount of work
+ * and returns, wherever the script is. The next call continues from there.
  *
  * A call inside a script must never become a nested call in TypeScript, because the machine could not stop inside it.
  */
@@ -135,7 +135,7 @@ export class Machine {
     if (this.heap.isExhausted) throw new LuaError(OUT_OF_MEMORY, this.position());
   }
 
-  /** Whether the machine has to go on with another frame than this one. */
+  /** Whether the machine has to continue with another frame than this one. */
   hasSwitchedFrom(frame: LuaFrame): boolean {
     const { frames } = this.current;
     return this.finished || frames[frames.length - 1] !== frame;
@@ -146,7 +146,7 @@ export class Machine {
     return typeof value === 'string' ? this.stringMetatable : null;
   }
 
-  /** Calls a function. A native function runs at once; others get a frame, which runs later. */
+  /** Calls a function. A native function runs immediately; others get a frame, which runs later. */
   invoke(target: LuaValue, args: readonly LuaValue[], results: ResultTarget): void {
     if (target instanceof NativeFunction) {
       this.deliver(results, target.run(args as LuaValue[], this));

@@ -107,7 +107,7 @@ function shortDecimalValue(text: string): number {
   const { length } = text;
   if (length === 0 || length > EXACT_DIGITS) return -1;
   let value = 0;
-  /** It stays 0 up to the point. */
+  /** The divisor stays 0 until the decimal point is reached. */
   let divisor = 0;
   for (let at = 0; at < length; at++) {
     const digit = byteAt(text, at) - 48;

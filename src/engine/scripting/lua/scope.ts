@@ -55,7 +55,7 @@ export class FunctionScope {
     return { kind: local === null ? 'upvalue' : 'local', variable };
   }
 
-  /** Takes back the use that {@link resolve} has counted, because the expression is only called. */
+  /** Undoes the use that {@link resolve} has counted, because the expression is only called. */
   noteCall(target: Expression): void {
     if (target.kind === 'local' || target.kind === 'upvalue') target.variable.usesBesidesCalls--;
   }

@@ -8,7 +8,7 @@ import type { Machine } from './machine.js';
 export const STRING_BYTES = 16;
 /** V8 copies shorter strings. Longer ones may be views of another string, or trees of their pieces. */
 const SHORTEST_VIEW = 13;
-/** A view of such a short string wastes little. */
+/** A view into a string of up to this length wastes little memory. */
 const LONGEST_VIEWED = 256;
 
 /** A builder that fails with `not enough memory` before its string exceeds the script's memory. */

@@ -1,18 +1,18 @@
 /**
- * Lua tables. The elements 1..n are in a dense array, all others in a hash. A removed entry of the hash leaves an empty
- * slot, so that a traversal can go on. Empty slots are removed when the hash grows.
+ * Lua tables. The elements 1..n are in a dense array, all others in a hash. A removed entry of the hash leaves an empty slot, so that a
+ * traversal can continue. Empty slots are removed when the hash grows.
  */
 import { safeKeyOf } from '../../../base/resp/bytes-map.js';
 import type { Heap } from './heap.js';
 import { noValues, type LuaValue } from './value.js';
 
-/** An empty table, with its place in the lists of a measurement. */
+/** The estimated memory of an empty table, including its entry in the lists of a measurement. */
 const TABLE_BYTES = 180;
-/** V8 gives an array 16 spare places when it first grows. */
+/** V8 gives an array 16 spare elements when it first grows. */
 const SPARE_BYTES = 144;
 const ARRAY_ELEMENT_BYTES = 8;
 const HASH_ENTRY_BYTES = 64;
-/** V8 ends the process when an array grows to about twice as many. */
+/** A limit, because V8 aborts the process when an array grows to about twice this length. */
 const MOST_ELEMENTS = 2 ** 26;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
@@ -30,7 +30,7 @@ export class LuaTable {
   isReadOnly = false;
 
   private slots: Map<LuaValue, number> | null = null;
-  /** The key and the value of each slot, and then spare places. */
+  /** The key and the value of each slot, followed by spare capacity. */
   private entries = NOTHING;
   private slotCount = 0;
   private emptySlots = 0;

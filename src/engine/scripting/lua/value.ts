@@ -1,6 +1,6 @@
 /**
- * The representation of Lua values. Nil is `undefined`. Booleans, numbers and strings are JavaScript values; a string has
- * one latin1 character for each byte. All other types are classes of this folder. The folder does not depend on Redis.
+ * The representation of Lua values. Nil is `undefined`. Booleans, numbers and strings are JavaScript values; a string has one latin1
+ * character for each byte. All other types are classes in this directory, which does not depend on Redis.
  */
 import type { Coroutine } from './coroutine.js';
 import type { LuaFunction } from './function.js';

@@ -1,10 +1,10 @@
 /**
- * The ACL file, with one `user <name> <rules>` line per user. It is loaded as a whole or not at all. Errors are
- * reported for each line, in Redis's words.
+ * The ACL file, with one `user <name> <rules>` line per user. It is loaded as a whole or not at all. Errors are reported for each line, in
+ * Redis's words.
  *
- * Words are separated by blanks, and a quote is part of a password or pattern. Quotes are syntax only within the
- * parentheses of a selector. A line that is invalid by these rules but valid with quotes as syntax is accepted,
- * because some existing files have such lines. ACL SAVE writes lines that Redis reads in the same way.
+ * Words are separated by spaces, and a quote is part of a password or pattern. Quotes are syntax only within the parentheses of a selector.
+ * A line that is invalid by these rules but valid with quotes as syntax is accepted, because some existing files have such lines. ACL SAVE
+ * writes lines that Redis reads in the same way.
  */
 import { NOT_UTF8, isUtf8 } from '../../../base/config/file-text.js';
 import { NO_ROLES } from '../../../base/config/newer-directives.js';

@@ -38,7 +38,7 @@ export class Acl {
   /** The users that CONFIG REWRITE writes; null for all. */
   rewrittenNames: readonly string[] | null = null;
   private readonly users = new BytesMap<User>([[DEFAULT_USER, this.defaultUser]]);
-  /** An included file declares the default user, so a rewritten file must override that. */
+  /** Whether an included file declares the default user, so that a rewritten file must override it. */
   private isDefaultIncluded = false;
   private readonly scope = { selected: 0, count: 0 };
 
@@ -342,7 +342,7 @@ export class Acl {
     return this.setPassword(User.createOpen(DEFAULT_USER), this.server.config.values.requirepass);
   }
 
-  /** The default user lets clients in who do not know `requirepass`, and does not take that password as its own. */
+  /** Whether the default user admits clients that do not know `requirepass`, and does not have that password as its own. */
   private get contradictsRequirepass(): boolean {
     const { config, platform } = this.server;
     const { requirepass } = config.values;
@@ -352,8 +352,8 @@ export class Acl {
   }
 
   /**
-   * Nothing shows which of the two is newer, and either may be a password that has leaked. Only an ACL file with a password wins,
-   * because ACL SAVE changes it without the configuration.
+   * Reports that the default user contradicts `requirepass`. Nothing shows which of the two is newer, and either may be a leaked password.
+   * Only an ACL file with a password wins, because ACL SAVE changes it without the configuration.
    * @param line null for the ACL file
    */
   private reportContradiction(line: ConfigLine | null): void {
@@ -425,7 +425,7 @@ export class Acl {
   private rewriteLines(): { text: string; force: boolean }[] {
     if (this.server.config.values.aclfile !== '') return [];
     const users = this.rewrittenNames?.flatMap((name) => this.find(name) ?? []) ?? this.all();
-    // A line that only repeats `requirepass` would override its next edit.
+    // A `user` line that only repeats `requirepass` would override the next edit of `requirepass`.
     const isImplied =
       !this.isDefaultIncluded && this.defaultUser.describe() === this.impliedDefaultUser().describe();
     return users

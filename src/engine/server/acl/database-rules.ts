@@ -14,7 +14,7 @@ export interface DatabaseScope {
 }
 
 const LIST_PREFIX = 'db=';
-/** Each number of a list takes many times the memory of its digits. */
+/** A limit, because each number in a list takes many times the memory of its digits. */
 const MOST_LISTED = 1_000_000;
 
 const DATABASE_POSITIONS: ReadonlyMap<string, readonly number[]> = new Map([

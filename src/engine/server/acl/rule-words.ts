@@ -1,4 +1,4 @@
-/** Splits and quotes the words of a user's declaration. */
+/** Splits and quotes the tokens of an ACL user's declaration. */
 
 import { quoteBytes } from '../../../base/resp/ascii.js';
 
@@ -38,7 +38,7 @@ export function selectorWord(rule: string): string {
   return rule.endsWith(')') ? quoteBytes(rule) : quotedIfNeeded(rule);
 }
 
-/** Whether a text contains a blank or NUL. Names and rules must not, because files store them unquoted between blanks. */
+/** Whether a text contains a space or NUL. Names and rules must not, because files store them unquoted between spaces. */
 export function hasBlanks(text: string): boolean {
   return /[\t-\r \0]/.test(text);
 }

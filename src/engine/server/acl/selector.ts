@@ -39,7 +39,7 @@ export class Selector {
   private keyPatterns: KeyPattern[] = [];
   /** The position of each key pattern, by its text. */
   private keyPositions = new BytesMap<number>();
-  /** Some pattern may allow only reading or only writing. */
+  /** Whether some pattern may allow only reading or only writing. */
   private hasPartialKeyPatterns = false;
   private channelPatterns: string[] = [];
   private channelSet = new BytesSet();

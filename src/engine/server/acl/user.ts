@@ -31,7 +31,7 @@ export class User {
   private passwordHashes = new Set<string>();
   private root = new Selector();
   private others: Selector[] = [];
-  /** One of the other selectors allows everything. */
+  /** Whether one of the non-root selectors allows everything. */
   private hasOpenOther = false;
 
   constructor(readonly name: string) {}

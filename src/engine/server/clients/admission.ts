@@ -1,9 +1,9 @@
 /**
  * Decides whether the server has room for a connection.
  *
- * The users of `maxclients-exempt-users` always have room. But the user of a connection is known only after its login. So a full
- * server takes a connection on probation, and refuses it at its first command unless that is the login of such a user.
- * It also has a few places for `vedette status` and backups, which name themselves in their login.
+ * The users of `maxclients-exempt-users` always have room. But the user of a connection is known only after its login. So a full server
+ * accepts a connection on probation, and refuses it at its first command unless that is the login of such a user. It also has room for a
+ * few connections of `vedette status` and backups, which name themselves in their login.
  */
 import { isWord, splitWords } from '../../../base/resp/ascii.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
@@ -18,14 +18,17 @@ const PROBATION_MS = 2000;
 /** The descriptors that are kept for exempt users. At most half of them are for connections on probation. */
 const MOST_RESERVED_DESCRIPTORS = 512;
 const RESERVED_SHARE = 1 / 8;
-/** Any client can take the name of an observer, so their number is limited. Each tool needs two to four connections. */
+/** Any client can use the name of an observer, so their number is limited. Each tool needs two to four connections. */
 const OBSERVER_PLACES = 32;
 
 export class Admission implements Gate {
   readonly rank = GateRank.Admission;
-  /** The descriptors from this number on are for files. The system gives out the lowest free one, so the others are in use then. */
+  /**
+   * The descriptors from this number on are reserved for files. The system hands out the lowest free one, so all lower ones are in use
+   * then.
+   */
   firstSpareDescriptor = Infinity;
-  /** The oldest first. */
+  /** The clients on probation, the oldest first. */
   private readonly onProbation = new Set<Client>();
   private readonly observers = new Set<Client>();
 
@@ -48,7 +51,7 @@ export class Admission implements Gate {
       : 'admit';
   }
 
-  /** The oldest connection makes room, because one of an exempt user logs in at once. */
+  /** The oldest connection on probation is closed to make room, because an exempt user logs in immediately. */
   beginProbation(client: Client): void {
     this.onProbation.add(client);
     this.server.gates.add(this);
@@ -114,7 +117,7 @@ export class Admission implements Gate {
   }
 }
 
-/** Null for a command that is no login. */
+/** The user that a login command names; null for any other command. */
 function userInLogin({ name }: Command, request: Request): string | null {
   if (name === 'auth') return request.count === 3 ? request.text(1) : 'default';
   if (name !== 'hello') return null;

@@ -1,6 +1,6 @@
 /**
- * Tells the traffic of applications from that of the group itself: replication, the users of `maxclients-exempt-users`, and the
- * programs that watch the group. The counts are made for INFO and when a client closes, so a command costs nothing more.
+ * Separates the traffic of applications from the group's internal traffic: replication, the users of `maxclients-exempt-users`, and the
+ * tools that monitor the group. The counts are computed for INFO and when a client closes, so a command costs nothing extra.
  */
 import { splitWords } from '../../../base/resp/ascii.js';
 import { FAILOVER_CHANNEL, OBSERVER_NAME } from '../../../base/resp/observers.js';
@@ -11,9 +11,9 @@ import type { Client } from './client.js';
 const NO_USERS: readonly string[] = [];
 
 export class Applications {
-  /** Sent by the group's own clients that have closed, and by proxies beside those of applications. */
+  /** The commands of the group's internal clients that have closed, and those that proxies have added to the commands of applications. */
   private pastOwnCommands = 0;
-  /** Left out of `total_commands_processed` by CONFIG RESETSTAT, or because they were hidden. */
+  /** The commands that are missing from `total_commands_processed`, because of CONFIG RESETSTAT or because they were hidden. */
   private forgottenCommands = 0;
   private parsed = { text: '', users: NO_USERS };
 
@@ -46,7 +46,7 @@ export class Applications {
 
   onHiddenCommand(client: Client, command: Command): void {
     this.forgottenCommands++;
-    // SESSION tells of itself, on plain servers too.
+    // SESSION commands report themselves, on plain servers too.
     if (!client.isHidden && !client.isTrusted && command.parent === null) this.onProxyCommand(client);
   }
 

@@ -8,7 +8,7 @@ import type { Applications } from './applications.js';
 const MANY_CLIENTS = 500;
 const MAX_AGE_MS = 100;
 
-/** Only `outputBytes` includes the group's own connections. */
+/** The totals over all clients. Only `outputBytes` includes the group's internal connections. */
 class Totals {
   replicas = 0;
   subscribers = 0;

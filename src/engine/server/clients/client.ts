@@ -54,7 +54,7 @@ export class Client implements ConnectionHandler {
   libraryName = '';
   libraryVersion = '';
   kind: ClientKind = 'normal';
-  /** It has the login of a member; see own-traffic.ts. */
+  /** Whether the client has a member's login, and so is hidden; see own-traffic.ts. */
   isHidden = false;
   /** Counts this client's bytes. */
   statistics: Statistics;
@@ -68,35 +68,33 @@ export class Client implements ConnectionHandler {
   secretArguments: number[] | null = null;
 
   transaction: Transaction | null = null;
-  /** The key that the client has watched last; it leads to the others. */
+  /** The key that the client has watched last; it links to the others. */
   watched: WatchedKey | null = null;
   /** Set while the client is a proxy's connection with a session. */
   session: ClientSession | null = null;
   /** The address of a proxy's own client, if the proxy wants the notices of {@link StallWatch}. */
   proxiedAddress: string | null = null;
-  /** So many of the next commands were in flight when another master was lost. */
+  /** The number of upcoming commands that were in flight when another master was lost. */
   suspectCommands = 0;
-  /** A proxy has opened this connection because it takes this server for the master. */
+  /** Whether a proxy has opened this connection because it believes that this server is the master. */
   expectsMaster = false;
   /** Names this client for the watchdog; made when it is first needed. */
   label: string | null = null;
   subscriptions: Subscriptions | null = null;
-  /** Set if a proxy wants to know the places of this client's messages. */
+  /** Set if a proxy wants to know the backlog positions of this client's messages. */
   listener: Listener | null = null;
   blocked: BlockedState | null = null;
   /** A command that waits for the end of a pause, for a held key, or for a long argument to be read. */
   postponed: Request | null = null;
   /** Set while the client waits in the run queue. */
   waitList: ClientWaitList | null = null;
-  /** Set once the client has had to wait there. */
+  /** Set once the client has had to wait in the run queue. */
   queued: QueuedInput | null = null;
   /** The postponed command must run as soon as the client is resumed. */
   skipsRunQueue = false;
   /** The postponed command waits, or has waited, for {@link LongArguments}. */
   awaitsLongArgument = false;
-  /**
-   * Set if another part than {@link processInput} executes the input. It is then called instead of {@link resume}.
-   */
+  /** Set if a component other than {@link processInput} executes the input. It is then called instead of {@link resume}. */
   onResume: (() => void) | null = null;
 
   isMonitor = false;
@@ -108,7 +106,7 @@ export class Client implements ConnectionHandler {
   isAsking = false;
   /** SESSION FENCE: a proxy sends this client's redirected commands again (cluster/redirection/fence.ts). */
   fence: { readonly mark: string; isClosed: boolean } | null = null;
-  /** The client is another master of the cluster that sends slots as a whole. */
+  /** Whether the client is another master of the cluster that sends slots in an atomic migration. */
   isImportingSlots = false;
   /** The command to which ASKING applies has arrived. */
   hasUsedAsking = false;
@@ -141,29 +139,27 @@ export class Client implements ConnectionHandler {
    * apply to them.
    */
   isTrusted = false;
-  /**
-   * True if its changes are propagated. False while a file is loaded, because its commands are in the log already.
-   */
+  /** True if the client's changes are propagated. False while a file is loaded, because its commands are in the AOF already. */
   propagates = true;
-  /** Its last SELECT named another database than 0 in cluster mode. */
+  /** Whether the client's last SELECT named a database other than 0 in cluster mode. */
   isSelectRefused = false;
-  /** Set for the client of a master's stream and for that of a log. */
+  /** Set for the client that replays a master's stream or an AOF. */
   replay: ReplayWatch | null = null;
-  /** The position of the append-only log after this client's last write. WAITAOF waits for it. */
+  /** The position of the AOF after this client's last write. WAITAOF waits for it. */
   lastLogPosition = 0;
-  /** Even a reply that tells nothing of the dataset waits until the log is durable up to here. */
+  /** Even a reply that reveals nothing of the dataset waits until the AOF is durable up to this position. */
   promisedLogPosition = 0;
-  /** A member of `vedette serve`, which reads no data, and must be able to see that an fsync hangs. */
+  /** True for a member of `vedette serve`, which reads no data, and must be able to see that an fsync hangs. */
   skipsLogWait = false;
   /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */
   heldBytes = 0;
-  /** The client has read or written data of a durable group on this server. */
+  /** Whether the client has read or written data of a durable group on this server. */
   usesData = false;
-  /** How many of the unwritten bytes tell nothing of the dataset; see {@link HeldReplies.sparesPlainReplies}. */
+  /** How many of the unwritten bytes reveal nothing of the dataset; see {@link HeldReplies.sparesPlainReplies}. */
   plainReplyBytes = 0;
-  /** Those bytes include a read of confirmed data, which is current only while this server is the master. */
+  /** Whether the plain reply bytes include a read of confirmed data, which is current only while this server is the master. */
   needsLease = false;
-  /** A script in a transaction was suspended. The peer may have the reply up to there only. */
+  /** Whether a script in a transaction was suspended, so that the peer may have only the reply up to there. */
   mayHaveHalfReply = false;
 
   /** By the server's steady clock. */
@@ -171,7 +167,7 @@ export class Client implements ConnectionHandler {
   lastInteractionMs: number;
   /** The client's memory at the last measurement; see {@link Clients.remeasure}. */
   memoryBytes = 0;
-  /** The part of that which is output, unless the client must not be evicted. */
+  /** The part of the client's memory that is output, unless the client must not be evicted. */
   evictableOutputBytes = 0;
   /** The time at which the output exceeded the soft limit; 0 while it is below. */
   softLimitReachedAtMs = 0;
@@ -183,7 +179,7 @@ export class Client implements ConnectionHandler {
   infoRequests = 0;
 
   readingStopped = false;
-  /** A proxy has said that its own client has closed. */
+  /** Whether a proxy has reported that its own client has closed. */
   isEndAnnounced = false;
 
   /** Number of open {@link holdReplies} calls. */
@@ -271,7 +267,7 @@ export class Client implements ConnectionHandler {
     return texts;
   }
 
-  /** Whether the client, or the one that called this script, uses TLS. It is then told the TLS ports of other nodes. */
+  /** Whether the client, or the one that called this script, uses TLS. It then gets the TLS ports of other nodes. */
   get isTls(): boolean {
     return (this.connection ?? this.caller?.connection)?.isTls === true;
   }
@@ -282,7 +278,7 @@ export class Client implements ConnectionHandler {
     return this.reply.pendingBytes + this.heldBytes + (this.connection?.bufferedBytes ?? 0);
   }
 
-  /** Whether the application has closed this connection, or uses a proxy that would not say so. */
+  /** Whether the application has closed this connection, or uses a proxy that would not report a close. */
   get mayHaveClosed(): boolean {
     const isProxied = this.proxiedAddress !== null || this.session !== null;
     return this.hasInputEnded || this.isEndAnnounced || (isProxied && this.connection?.announcesEnd !== true);
@@ -304,7 +300,7 @@ export class Client implements ConnectionHandler {
     this.totalBytesIn += chunk.length;
     this.statistics.totalNetInputBytes += chunk.length;
     this.statistics.totalReadsProcessed++;
-    // The source of a slot move sends stored values, which may exceed the present limits for requests.
+    // The source of a slot move sends stored values, which may exceed the current limits for requests.
     this.decoder.maxBulkBytes = this.isImportingSlots ? LONGEST_STRING_BYTES : this.server.maxBulkBytes;
     if (this.decoder.unreturnedBytes >= LARGE_REQUEST_BYTES) this.server.clients.largeRequests.onData(this);
     this.decoder.feed(chunk);
@@ -334,7 +330,10 @@ export class Client implements ConnectionHandler {
     this.connection?.resume();
   }
 
-  /** The end of a connection shows only behind its input. A client that has ended unnoticed would still take an element. */
+  /**
+   * Whether input must still be read, because a close is visible only after all input. A blocked client that has closed unnoticed would
+   * still pop an element.
+   */
   needsInput(): boolean {
     return this.mayProceed() || this.blocked?.kind === 'keys';
   }
@@ -551,18 +550,18 @@ export class Client implements ConnectionHandler {
     if (this.closeAfterReply && this.reply.pendingBytes + this.heldBytes === 0) this.connection?.end();
   }
 
-  /** Closes the connection at once. Unwritten output is lost. */
+  /** Closes the connection immediately. Unwritten output is lost. */
   close(): void {
     if (this.closed) return;
     this.leaveServer();
     this.connection?.destroy();
   }
 
-  /** Closes the connection. The peer gets this error in the place of all output that was not written. */
+  /** Closes the connection. The peer gets this error instead of all output that was not written. */
   closeWithError(text: string): void {
     if (this.closed) return;
     const { connection } = this;
-    // A proxy with a session asks for the outcome instead.
+    // A proxy with a session requests the outcome instead.
     const canReply = this.mode === 'on' && !this.mayHaveHalfReply && this.session === null;
     this.leaveServer();
     if (canReply) connection?.write(Buffer.from(`-${text}\r\n`, 'latin1'));

@@ -17,9 +17,9 @@ import { ReadAhead } from './read-ahead.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
 const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
-/** The unread replies of a client without the password. It is above the size at which a pipeline's replies are written. */
+/** The limit for the unread replies of an unauthenticated client. It is above the size at which a pipeline's replies are written. */
 const MOST_UNAUTHENTICATED_OUTPUT_BYTES = 128 * 1024;
-/** A proxy asks for the reason when it sees the end of its connection. */
+/** The number of disconnect reasons that are remembered. A proxy requests the reason when it sees its connection close. */
 const MOST_DISMISSALS = 20_000;
 /** After this idle time a client's free input buffer is released. */
 const IDLE_INPUT_MS = 2000;
@@ -149,7 +149,7 @@ export class Clients {
     this.byId.set(client.id, client);
   }
 
-  /** Removes a client from all parts of the server. Called by the client as it closes. */
+  /** Removes a client from all components of the server. Called by the client as it closes. */
   release(client: Client): void {
     const { server } = this;
     this.byId.delete(client.id);
@@ -197,7 +197,7 @@ export class Clients {
   /** Replies with a protocol error and closes the connection. */
   protocolError(client: Client, text: string): void {
     const { log } = this.server;
-    // Redis's level is for broken requests. This error is one of configuration, which somebody will look for.
+    // Redis's log level suits malformed requests. This error is one of configuration, which an operator will look for.
     if (text === TLS_ON_PLAIN_PORT) {
       log.warning(`A client uses TLS on a port without TLS (addr=${addressOf(client.connection, 'remote')})`);
     } else log.verbose(`Protocol error (${text}) from client: ${this.describe(client)}`);

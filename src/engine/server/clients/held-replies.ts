@@ -1,10 +1,9 @@
 /**
- * Replies that wait until what they tell of is safe: on disk (`appendfsync always`), and in a durable group on enough
- * replicas.
+ * Replies that wait until the writes they depend on are safe: on disk (`appendfsync always`), and in a durable group on enough replicas.
  *
- * One watermark for each condition applies to all clients: while any write is not safe, all new replies wait, because a
- * reader may have seen that write. Only a durable master may know better ({@link ReplicaConfirmation.isConfirmedRead}).
- * The replies of a client keep their order. Replies for a position that is never reached are never sent.
+ * One watermark for each condition applies to all clients: while any write is not safe, all new replies wait, because a reader may have
+ * seen that write. Only a durable master can exempt a read ({@link ReplicaConfirmation.isConfirmedRead}). The replies of a client keep
+ * their order. Replies for a position that is never reached are never sent.
  */
 import { Deque } from '../../../data/keyspace/store/deque.js';
 import type { Request } from '../../../base/resp/request.js';
@@ -18,21 +17,24 @@ import type { Client } from './client.js';
  */
 export interface ReplicaConfirmation {
   readonly nowMs: number;
-  /** Replies that are made now tell of nothing after this offset. */
+  /** Replies that are produced now depend on nothing after this offset. */
   readonly requiredOffset: number;
   /** Enough replicas have the stream up to this offset. */
   readonly reachedOffset: number;
   /** Enough replicas have confirmed that this server was their master at this time. */
   readonly confirmedMs: number;
-  /** They have promised that it still is. */
+  /** Whether the replicas have promised that this server is still their master (a lease). */
   readonly isStillMaster: boolean;
-  /** A reply needs the confirmation: it waits, or {@link isStillMaster} will end soon. */
+  /** Called when a reply needs a confirmation: it is waiting, or {@link isStillMaster} will expire soon. */
   noteNeed(): void;
-  /** The read that has just run is known to have seen no unconfirmed write. */
+  /** Whether the read that has just run is known to have seen no unconfirmed write. */
   isConfirmedRead(client: Client, command: Command, request: Request): boolean;
 }
 
-/** Such a reply may be that to a replica's handshake, without which no confirmation would ever come. */
+/**
+ * The offset of a reply that waits only for the AOF. It may be the reply to a replica's handshake, without which no confirmation would ever
+ * come.
+ */
 const LOG_ALONE = -1;
 
 interface Held {
@@ -41,9 +43,9 @@ interface Held {
   /** The shared buffers among the pieces. */
   readonly holds: SharedBuffer[] | null;
   bytes: number;
-  /** In bytes of the append-only log. */
+  /** The AOF position that the reply waits for, in bytes. */
   readonly position: number;
-  /** {@link LOG_ALONE} if it was made without durable mode. */
+  /** The replication offset that the reply waits for; {@link AOF_ONLY} if it was produced without durable mode. */
   readonly offset: number;
   sinceMs: number;
 }
@@ -51,7 +53,7 @@ interface Held {
 export class HeldReplies {
   /** True while {@link mustHold} decides about new output. */
   isHolding = false;
-  /** In a durable group dispatch counts the bytes of replies that tell nothing of the dataset. They do not wait. */
+  /** In a durable group, dispatch counts the bytes of replies that reveal nothing of the dataset. Those replies do not wait. */
   sparesPlainReplies = false;
   private required = 0;
   private reached = 0;
@@ -60,7 +62,7 @@ export class HeldReplies {
   /** The last held replies of the clients whose replies all date from before durable mode. */
   private readonly earlier = new Map<Client, Held>();
 
-  /** Whether replies wait for the append-only log. */
+  /** Whether replies wait for the AOF. */
   get awaitsLog(): boolean {
     return this.reached < this.required;
   }
@@ -82,18 +84,18 @@ export class HeldReplies {
     return this.replicas !== null && this.replicas.isConfirmedRead(client, command, request);
   }
 
-  /** Holds all replies from now on until the log is durable up to this position. */
+  /** Holds all replies from now on until the AOF is durable up to this position. */
   waitFor(position: number): void {
     this.required = position;
     this.isHolding = this.awaitsLog || this.replicas !== null;
   }
 
-  /** The present reply of this client promises that the log is durable. */
+  /** Holds this client's current reply too, because it guarantees that the AOF is durable. */
   includeReplyOf(client: Client): void {
     client.promisedLogPosition = this.required;
   }
 
-  /** The log is durable up to this position. Writes the replies that waited for it. */
+  /** Called when the AOF is durable up to this position. Writes the replies that waited for it. */
   advance(position: number): void {
     this.reached = Math.max(this.reached, position);
     // In a durable group the replies are written at the end of the turn, when the clock has been read.
@@ -125,7 +127,7 @@ export class HeldReplies {
     return this.awaitsLog || replicas.reachedOffset < replicas.requiredOffset;
   }
 
-  /** Takes the content of a client's output buffer. */
+  /** Holds the content of a client's output buffer. */
   hold(client: Client): void {
     const bytes = client.reply.pendingBytes;
     if (bytes === 0) return;
@@ -156,7 +158,7 @@ export class HeldReplies {
     }
   }
 
-  /** These replies waited for the log alone, which has no time limit. */
+  /** Restarts the timeouts of replies that have so far waited only for the AOF, which has no time limit. */
   private restartWaits(nowMs: number): void {
     for (let i = 0; i < this.queue.length; i++) {
       const held = this.queue.at(i);

@@ -12,14 +12,14 @@ const IDLE_UPLOAD_MS = 3000;
 const SLOW_CONFIRMATION_MS = 250;
 
 export class LargeRequests {
-  /** The clients with a large request that is arriving or unanswered, and the name of its command. */
+  /** The clients with a large request that is arriving or has no reply yet, and the name of its command. */
   private readonly commands = new Map<Client, string>();
 
   constructor(private readonly server: Server) {
     server.cronTasks.push(() => this.sample());
   }
 
-  /** More input arrives for a client that has much unexecuted input already. */
+  /** Called when more input arrives for a client that already has much unexecuted input. */
   onData(client: Client): void {
     const { decoder } = client;
     this.server.stalls.noteBytes(decoder.unreturnedBytes);

@@ -1,4 +1,4 @@
-/** The reply to a command whose work calls back, at once or in a later turn. */
+/** The reply to a command whose work calls back, either synchronously or in a later turn. */
 import type { Client } from './client.js';
 
 export class LateReply {
@@ -15,7 +15,7 @@ export class LateReply {
     if (client.blocked !== null) client.server.blocking.release(client);
   }
 
-  /** Blocks the client, unless the reply was given already. */
+  /** Blocks the client, unless the reply was already sent. */
   wait(): void {
     if (!this.isDue) return;
     this.client.server.blocking.block(this.client, 0, null, () => {

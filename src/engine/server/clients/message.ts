@@ -14,7 +14,7 @@ export interface Message {
 
 /**
  * Writes a message. CLIENT REPLY suppresses replies only, so the message is written in any case.
- * @param notice what a listener (kept-messages.ts) is told about the message
+ * @param notice the control line that a listener (kept-messages.ts) gets with the message
  */
 export function writeMessage(
   client: Client,
@@ -42,8 +42,8 @@ export function writeMessage(
 }
 
 /**
- * Tells a client which cached keys are invalid; null: all of them. RESP2 has no push type, so there it has the form
- * of a pub/sub message.
+ * Notifies a client of the cached keys that are invalid; null: all of them. RESP2 has no push type, so there it has the form of a pub/sub
+ * message.
  */
 export function writeInvalidation(client: Client, keys: readonly string[] | null): void {
   const { reply } = client;
@@ -68,7 +68,7 @@ export function writeInvalidation(client: Client, keys: readonly string[] | null
   client.scheduleFlush();
 }
 
-/** Tells a client that the client to which its invalidations were redirected is gone. */
+/** Notifies a client that the client to which its invalidations were redirected is gone. */
 export function writeRedirectionBroken(client: Client, targetId: number): void {
   const { reply } = client;
   const { isMuted } = reply;

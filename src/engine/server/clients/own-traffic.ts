@@ -21,7 +21,7 @@ export function isProxyPing({ mayBeHidden, name }: Command, request: Request): b
 export class OwnTraffic {
   /** The connections with a member's login, and the link to the master. */
   private readonly connections = new Set<Client>();
-  /** Takes the counts of hidden clients, so that counting needs no condition. Null on a plain server. */
+  /** Receives the counts of hidden clients, so that counting needs no condition. Null on a plain server. */
   private unshown: Statistics | null = null;
   private readonly toldIds = new WeakSet<Client>();
 
@@ -36,7 +36,7 @@ export class OwnTraffic {
       for (const each of [command, ...(command.subcommands?.values() ?? [])]) each.mayBeHidden = true;
   }
 
-  /** This server belongs to a member. */
+  /** Whether a member of `vedette serve` manages this server. */
   get isOfMember(): boolean {
     return this.unshown !== null;
   }
@@ -68,12 +68,12 @@ export class OwnTraffic {
     this.connections.delete(client);
   }
 
-  /** Asked once for each call of a command that {@link Command.mayBeHidden}, by a client that is not hidden. */
+  /** Called once for each call of a command that {@link Command.mayBeHidden}, by a client that is not hidden. */
   hides(client: Client, command: Command, request: Request): boolean {
     if (client.kind === 'master' || command.parent !== null) return true;
     if (command.name === 'ping') return isProxyPing(command, request);
     if (client.proxiedAddress === null) return false;
-    // A proxy asks once for the id of its link.
+    // A proxy requests the id of its link once, with a bare HELLO.
     if (command.name !== 'hello' || request.count > 1 || this.toldIds.has(client)) return false;
     this.toldIds.add(client);
     return true;

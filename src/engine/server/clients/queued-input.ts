@@ -25,7 +25,7 @@ const WITHOUT_LASTING_EFFECT: ReadonlySet<string> = new Set(
 export class QueuedInput implements Arrival {
   /** The run queue's count of turns when the client's last slice ended, or its last input arrived. */
   sinceTurn = 0;
-  /** The client has disconnected, and stays only until its queued writes have run. */
+  /** Whether the client has disconnected, and stays only until its queued writes have run. */
   isAbandoned = false;
   round = 0;
   order = 0;
@@ -43,7 +43,7 @@ export class QueuedInput implements Arrival {
   onInput(): void {
     const { client, neededBytes } = this;
     if (this.isBarrier) {
-      // A barrier keeps its place when a proxy confirms replies, or delivers the rest of what its client has sent before the close.
+      // A barrier keeps its position when a proxy confirms replies, or delivers the rest of what its client sent before the close.
       this.scan();
       if (client.isEndAnnounced || this.neededBytes <= neededBytes) return;
     }
@@ -75,7 +75,7 @@ export class QueuedInput implements Arrival {
     this.setBarrier(this.neededBytes > client.decoder.consumedBytes);
   }
 
-  /** The peer has closed its side. It may still be reading. */
+  /** Called when the peer has closed its side. It may still be reading. */
   onEnd(): void {
     const { server, lastInteractionMs } = this.client;
     this.updateBarrier();

@@ -1,14 +1,18 @@
 /**
- * Limits the input that clients have sent and the server has not executed. A client that waits is paused, and TCP or the credit of its shared
- * link then slows the sender. But its close shows only behind its input, so a limited number of queued clients are read further.
+ * Limits the input that clients have sent and the server has not executed. A waiting client is paused, and TCP or the credit of its shared
+ * link then slows the sender. But a client's close is visible only after all its input, so a limited number of queued clients are read
+ * further.
  */
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
 
-/** So many queued clients at a time get this share of `clientReadAheadBytes` immediately. */
+/** This many queued clients at a time immediately get this fraction of `clientReadAheadBytes`. */
 const MAX_EAGER_CLIENTS = 64;
 const EAGER_SHARE = 1 / 4;
-/** A paused client that has had no slice for this long may have timed out. So many at a time get all of `clientReadAheadBytes` more. */
+/**
+ * A paused client that has had no slice for this long may have timed out. A limited number of such clients get another
+ * `clientReadAheadBytes`.
+ */
 const STARVED_MS = 100;
 const MAX_EXTENDED_CLIENTS = 16;
 
@@ -41,7 +45,7 @@ export class ReadAhead {
     }
   }
 
-  /** The client has left the run queue. */
+  /** Called when the client has left the run queue. */
   forget(client: Client): void {
     if (this.eager.size > 0) this.eager.delete(client);
     if (this.extended.size > 0) this.extended.delete(client);

@@ -18,7 +18,7 @@ import { addressOf } from './clients.js';
  * administrative, and the login of a proxy has it.
  */
 const REQUIRED_COMMAND = encodeCommand(['CLIENT', 'UNBLOCK', '0']);
-/** The time for the answer to a probe is counted in steps, so that a stall of this server does not use it up. */
+/** The timeout for the response to a probe is counted in steps, so that a stall of this server does not use it up. */
 const PROBE_STEPS = 6;
 const PROBE_STEP_MS = 500;
 
@@ -58,7 +58,7 @@ export class SharedLinks {
     return this.links.size < this.server.config.values.maxclients ? null : 'ERR max number of links reached';
   }
 
-  /** The next input of this client is frames. */
+  /** Turns the client's connection into a shared link: its next input is frames. */
   share(client: Client, name: string): void {
     const { connection } = client;
     if (connection === null) return;
@@ -70,7 +70,7 @@ export class SharedLinks {
     connection.handler = new Entrance(client, () => this.add(connection, client.user, name, forget), forget);
   }
 
-  /** The next input of this client is frames of a further connection of a link. Returns false if there is no such link. */
+  /** Adds the client's connection to a link as another subflow: its next input is frames. Returns false if there is no such link. */
   join(client: Client, name: string, index: number): boolean {
     const { connection } = client;
     const link = this.started.get(name);
@@ -88,7 +88,10 @@ export class SharedLinks {
     (this.started.get(name) ?? this.named.get(name)?.handler)?.onClose(null);
   }
 
-  /** Called when the server is full. The clients of a dead link may hold the room that their proxy needs to report its end. */
+  /**
+   * Probes the links when the server is full. The clients of a dead link may hold the connection slots that their proxy needs to report its
+   * end.
+   */
   probe(): void {
     const { links, silent } = this;
     if (this.probing !== null || links.size === 0) return;

@@ -4,7 +4,7 @@ import { BytesSet } from '../../../base/resp/bytes-map.js';
 /** The memory of a subscription without its name: an entry here, and one in the server's table. */
 const SUBSCRIPTION_BYTES = 80;
 
-/** Channels, patterns or prefixes. The memory is counted as they change, because every read of the client asks for it. */
+/** Channels, patterns or prefixes. The memory is counted as they change, because every read from the client needs it. */
 export class SubscribedNames extends BytesSet {
   memoryBytes = 0;
 

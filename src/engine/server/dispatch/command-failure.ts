@@ -10,7 +10,7 @@ export class CommandFailure extends Error {
   }
 }
 
-/** A value may be damaged. Nobody catches this, so the process ends before the value is served, saved or propagated. */
+/** A value may be corrupt. Nobody catches this, so the process exits before the value is served, saved or propagated. */
 export class DamagedValue extends Error {}
 
 export function isFatal(error: unknown): boolean {

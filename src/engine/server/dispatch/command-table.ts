@@ -1,4 +1,4 @@
-/** The table of a server's commands. Each part registers the declarations of its commands here. */
+/** The table of a server's commands. Each component registers the declarations of its commands here. */
 import type { Request } from '../../../base/resp/request.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { scratchBytesOf } from '../../../base/resp/byte-ranges.js';
@@ -8,7 +8,7 @@ import { Command, type CommandSpec } from './command.js';
 const BUCKETS = 1024;
 
 interface Named {
-  /** Lower case. It differs from the command's after `rename-command`. */
+  /** The name in lower case. It differs from the command's declared name after `rename-command`. */
   readonly name: string;
   readonly command: Command;
 }

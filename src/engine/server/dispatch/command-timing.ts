@@ -13,11 +13,11 @@ import type { Command } from './command.js';
 const SHORTEST_NOTEWORTHY_RUN_MS = 1;
 /** A reply of this size takes noticeable time, so the run ends with its command. */
 const LARGE_REPLY_BYTES = 16 * 1024;
-/** The size of a log tells well enough how long writes of up to this duration take to replay. */
+/** For writes of up to this duration, the size of the AOF predicts their replay time well enough. */
 const USUAL_WRITE_MS = 0.02;
 
 export class CommandTiming {
-  /** The time that all writes have taken beyond the usual one. A replay of the append-only log takes it again. */
+  /** The time that all writes have taken beyond the usual duration. A replay of the AOF takes that time again. */
   slowWriteMs = 0;
   private dirtyAtSlowWrite = 0;
   /** The end time of the last command, which is the start time of the next one. Valid within one turn. */
@@ -25,7 +25,7 @@ export class CommandTiming {
   private runCommand: Command | null = null;
   private runClient: Client | null = null;
   private runLength = 0;
-  /** The part of the present script's time that its commands have recorded. */
+  /** The part of the current script's time that its commands have recorded. */
   private calledMs = 0;
 
   constructor(private readonly server: Server) {}
@@ -113,7 +113,7 @@ export class CommandTiming {
 
   private addSlowWrite(extraMs: number): void {
     const { dirty } = this.server.keyspace;
-    // SORT without STORE, for example, is not logged.
+    // Only commands that changed data count. SORT without STORE, for example, is not written to the AOF.
     if (dirty !== this.dirtyAtSlowWrite) this.slowWriteMs += extraMs;
     this.dirtyAtSlowWrite = dirty;
   }

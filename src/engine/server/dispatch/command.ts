@@ -119,10 +119,9 @@ export interface ChannelArguments {
 }
 
 /**
- * Runs a command for a client, a transaction, a script, the log or the replication stream. Argument 0 is the name of the
- * command, and argument 1 that of the subcommand if there is one. The number of arguments has been checked. Replies go to
- * `client.reply`, changes to the keyspace of `client.server` (see propagation.ts for their propagation). A handler must not
- * throw for any input of a client.
+ * Runs a command for a client, a transaction, a script, the AOF or the replication stream. Argument 0 is the name of the command, and
+ * argument 1 that of the subcommand if there is one. The number of arguments has been checked. Replies go to `client.reply`, changes to the
+ * keyspace of `client.server` (see propagation.ts for their propagation). A handler must not throw for any input of a client.
  */
 export type CommandHandler = (client: Client, request: Request) => void;
 
@@ -137,7 +136,7 @@ export interface CommandSpec {
   readonly syntax?: string;
   readonly summary: string;
   readonly since: string;
-  /** Later changes of the command, oldest first: the version, a blank, and a description. */
+  /** Later changes of the command, oldest first: the version, a space, and a description. */
   readonly changes?: readonly string[];
   /** For a write that Redis 7.0 lacks: the stock servers that execute it. Replication keeps it from all others. */
   readonly executedBy?: readonly ('redis8' | 'valkey9')[];
@@ -205,7 +204,7 @@ export class Command {
   readonly allowedWhileLoading: boolean;
   readonly allowedWhenStale: boolean;
   readonly skipsMonitor: boolean;
-  /** The group of this server sends it on connections that also carry the commands of applications. */
+  /** Whether this server's group sends the command on connections that also carry the commands of applications. */
   mayBeHidden = false;
   readonly skipsSlowLog: boolean;
   readonly needsNoAuth: boolean;
@@ -213,7 +212,7 @@ export class Command {
   readonly isFast: boolean;
   /** The command is so quick that a run of calls is timed as a whole; see command-timing.ts. */
   readonly isTimedInRuns: boolean;
-  /** It acts on the connection, as PING, HELLO and SUBSCRIBE do. */
+  /** Whether the command acts on the connection, as PING, HELLO and SUBSCRIBE do. */
   readonly isConnectionCommand: boolean;
   readonly deniedInMulti: boolean;
   /** In a transaction of a master's stream the command is never refused, postponed or suspended. */
@@ -229,9 +228,9 @@ export class Command {
    * transaction.
    */
   readonly touchesArbitraryKeys: boolean;
-  /** It reads and changes no other key than those that {@link keys} finds. */
+  /** Whether the command reads and changes only the keys that {@link keys} finds. */
   readonly usesOnlyNamedKeys: boolean;
-  /** False for PING, INFO, CONFIG and others whose replies tell nothing of the dataset; see plain-replies.ts. */
+  /** False for PING, INFO, CONFIG and others whose replies reveal nothing of the dataset; see plain-replies.ts. */
   readonly tellsOfData: boolean;
 
   calls = 0;
@@ -385,7 +384,7 @@ const GROUPS_WITHOUT_DATA: ReadonlySet<string> = new Set([
   'server',
   'transactions',
 ]);
-/** Proxies load their scripts on the connection that asks for the role. */
+/** SCRIPT LOAD counts as a command without data, because proxies load their scripts on the connection that checks the role. */
 const COMMANDS_WITHOUT_DATA: ReadonlySet<string> = new Set(['script|load']);
 const COMMANDS_WITH_DATA: ReadonlySet<string> = new Set([
   'cluster|countkeysinslot',

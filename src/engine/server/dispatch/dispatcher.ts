@@ -61,7 +61,7 @@ export class Dispatcher {
     return this.depth > 0;
   }
 
-  /** True inside EXEC or a script. A command that would block replies at once there. */
+  /** True inside EXEC or a script. A command that would block replies immediately there. */
   get deniesBlocking(): boolean {
     return this.depth > 1;
   }
@@ -113,8 +113,8 @@ export class Dispatcher {
   }
 
   /**
-   * Executes a transaction of a master's stream from the input, without a queue. The present command of the pipeline is MULTI.
-   * Proxies make a transaction of each write, so this is most of a replica's work.
+   * Executes a transaction of a master's stream from the input, without a queue. The current command of the pipeline is MULTI. Proxies make
+   * a transaction of each write, so this is most of a replica's work.
    * @param onCommand is shown each command before its execution
    * @returns false if the commands need {@link process}; nothing was consumed then
    */
@@ -285,7 +285,7 @@ export class Dispatcher {
     if (replyBytes > largeReplyBytes) commandLogs['large-reply'].add(client, command, request, replyBytes);
   }
 
-  /** In a durable group: counts the reply as plain if it tells nothing of the dataset, or only of confirmed writes. */
+  /** In a durable group: counts the reply as plain if it reveals nothing of the dataset, or only confirmed writes. */
   private executeForGroup(client: Client, command: Command, request: Request): void {
     const isPlain = !tellsOfData(client, command, request);
     const before = client.reply.pendingBytes;
@@ -339,10 +339,10 @@ export class Dispatcher {
   }
 
   /**
-   * Handles an exception of a command handler. A lack of memory gets an error in the place of the reply. Anything else is a bug,
-   * and the client is disconnected. All other clients are served as before. In a replication stream or a file that is being loaded
-   * the exception is thrown on, because the dataset would differ from its source. In a script it is thrown on too, and becomes an
-   * exception of the command that called the script.
+   * Handles an exception of a command handler. A lack of memory gets an error instead of the reply. Anything else is a bug, and the client
+   * is disconnected. All other clients are served as before. In a replication stream or a file that is being loaded the exception is
+   * rethrown, because the dataset would differ from its source. In a script it is rethrown too, and becomes an exception of the command
+   * that called the script.
    * @param replyStart the pending bytes of the client's output before the reply
    */
   handleException(client: Client, command: Command, error: unknown, replyStart: number): void {

@@ -4,9 +4,9 @@
  */
 
 export class WaitList<Key, Item> {
-  /** In the order of their arrival. */
+  /** The waiting clients in the order of their arrival. */
   readonly waiting = new Set<Item>();
-  /** The list with the least is served next. The caller adds the time of each slice. */
+  /** The time that this list has been served. The list with the least is served next. The caller adds the time of each slice. */
   servedMs = 0;
 
   constructor(readonly key: Key) {}

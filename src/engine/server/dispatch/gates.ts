@@ -34,7 +34,10 @@ export interface Gate {
   refusal(client: Client, command: Command, request: Request, writes: boolean): string | null;
 }
 
-/** Whether a server whose disk takes no data refuses the command. The outcome of a session needs no disk, and its proxy would have to guess it. */
+/**
+ * Whether a server that cannot write to its disk refuses the command. The outcome of a session needs no disk, and its proxy would have to
+ * guess it.
+ */
 export function needsDisk({ name, fullName }: Command, writes: boolean): boolean {
   return name === 'ping' || (writes && fullName !== 'session|resume');
 }

@@ -1,6 +1,6 @@
 /**
- * Brings the replicas and the log to the state that a write has left when it threw an exception. Nobody knows how far the write
- * had come, so its keys are propagated as they are. If that is not possible, everybody gets a new copy of the dataset.
+ * Brings the replicas and the AOF to the state that a write has left when it threw an exception. Nobody knows how far the write had come,
+ * so its keys are propagated as they are. If that is not possible, the replicas are fully resynchronized and the AOF is rewritten.
  */
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { BlockRefused } from '../../../data/keyspace/store/blocks.js';
@@ -11,12 +11,12 @@ import type { Client } from '../clients/client.js';
 import { DamagedValue, storyOf } from './command-failure.js';
 import type { Command } from './command.js';
 
-/** More would hold up other clients, and need much memory when it is short. */
+/** Propagating more would hold up other clients, and need much memory when it is short. */
 const MOST_PROPAGATED_BYTES = 16 * 1024 * 1024;
-/** These commands may write to a database that their keys do not tell. */
+/** These commands may write to a database other than the client's. */
 const WITH_OTHER_DATABASE: ReadonlySet<string> = new Set(['move', 'copy']);
 
-/** @throws DamagedValue if a collection may be in the middle of a change. Strings change only after they have their memory. */
+/** @throws CorruptValueError if a collection may be in the middle of a change. Strings change only after they have their memory. */
 export function settleInterruptedWrite(
   client: Client,
   command: Command,
@@ -67,7 +67,7 @@ function writtenKeys(command: Command, request: Request): string[] {
     .map((position) => request.text(position));
 }
 
-/** Does what a write does at its end: removes an empty collection, and tells the key's observers. Returns the key's memory. */
+/** Does what a write does at its end: removes an empty collection, and notifies the key's observers. Returns the key's memory. */
 function tidy(entry: Entry): number {
   if (entry.exists && entry.isEmptied) entry.remove();
   entry.touch();

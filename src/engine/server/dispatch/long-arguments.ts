@@ -65,7 +65,7 @@ export class LongArguments {
     return true;
   }
 
-  /** Reads the rest of a client's argument at once. No other client is served meanwhile. */
+  /** Reads the rest of a client's argument synchronously. No other client is served meanwhile. */
   finish(client: Client): void {
     const reading = this.readings.find((each) => each.client === client);
     if (reading === undefined) return;

@@ -3,11 +3,11 @@ import type { Client } from '../clients/client.js';
 
 /** A shorter backlog is an ordinary burst. */
 const OVERLOAD_MS = 1000;
-/** The queue may be empty for so long within one overload, for example between two reads of a pipeline. */
+/** The queue may be empty for this long within one overload, for example between two reads of a pipeline. */
 const GAP_MS = 100;
 /** An overload is still reported for this long after its end, because clients that time out and retry come in waves. */
 const RECOVERY_MS = 1000;
-/** A command with a greater lead is what holds up the transfers, so it keeps the blame. */
+/** A command with a greater lead in time is what holds up the transfers, so it is still reported as the cause. */
 const TRANSFER_LEAD_MS = 500;
 
 export interface Overload {
@@ -42,7 +42,7 @@ export class OverloadMeter {
     this.hasBacklog = false;
   }
 
-  /** Until {@link noteTransfersEnded}, clients wait for the transfer of large requests such as this client's. */
+  /** Records that clients wait for the transfer of large requests such as this client's, until {@link recordTransfersEnded}. */
   noteTransfer(nowMs: number, command: string, client: Client): void {
     this.beginWait(nowMs);
     this.hasTransfers = true;

@@ -1,7 +1,4 @@
-/**
- * CLIENT PAUSE, and pauses during FAILOVER, shutdown and the opening of a log. Commands of clients wait until the
- * pause ends.
- */
+/** CLIENT PAUSE, and pauses during FAILOVER, shutdown and the opening of the AOF. Commands of clients wait until the pause ends. */
 import type { Request } from '../../../base/resp/request.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import type { Client } from '../clients/client.js';
@@ -16,9 +13,9 @@ export type PausePurpose =
 
 interface ActivePause {
   readonly writesOnly: boolean;
-  /** Besides writes it holds all commands whose replies tell of data. */
+  /** Whether the pause holds, besides writes, all commands whose replies reveal data. */
   readonly holdsReads: boolean;
-  /** The master's stream is applied in spite of this pause, and of a shutdown that waits for its end. */
+  /** Whether the master's stream is applied in spite of this pause, and of a shutdown that waits for its end. */
   readonly passesStream: boolean;
   readonly untilMs: number;
 }
@@ -76,7 +73,7 @@ export class Pause {
     if (pause !== undefined) this.active.set(purpose, { ...pause, holdsReads: true });
   }
 
-  /** The hand-over is done, and the new master needs this server's acknowledgements while clients still wait here. */
+  /** Called when the switchover is done: the new master needs this server's acknowledgements while clients still wait here. */
   letStreamPass(): void {
     const pause = this.active.get('failover');
     if (pause !== undefined) this.active.set('failover', { ...pause, passesStream: true });
@@ -104,8 +101,8 @@ export class Pause {
   }
 
   /**
-   * A waiting hello would block the sentinel's PING and INFO behind it, just when the roles change. It is not propagated
-   * meanwhile, and need not be, because sentinels publish it on each server.
+   * Lets a sentinel's hello message pass. A waiting hello would block the sentinel's PING and INFO behind it, just when the roles change.
+   * It is not propagated meanwhile, and need not be, because sentinels publish it on each server.
    */
   letsHelloPass(request: Request): boolean {
     const isChangingRoles = this.active.has('failover') || this.active.has('shutdown');

@@ -13,7 +13,7 @@ const BATCH_COMMANDS = 16;
 /** All clients share the pipelines, because a client needs one only while its input is executed. */
 const free: Pipeline[] = [];
 
-/** For the commands beyond a batch. */
+/** A request for looking at the commands beyond a batch. */
 const ahead = new Request();
 
 export class Pipeline {
@@ -37,7 +37,7 @@ export class Pipeline {
     return this.requests[this.current];
   }
 
-  /** The entry for its name in the table of commands. */
+  /** The command table's entry for the current request. */
   get command(): Command | undefined {
     return this.commands[this.current];
   }
@@ -50,8 +50,8 @@ export class Pipeline {
   }
 
   /**
-   * Looks at the commands after the present one, without consuming them. Returns the number of those before the next EXEC;
-   * -1 if that has not arrived, or if one of them cannot {@link Command.runsAtOnce run at once}.
+   * Looks at the commands after the current one, without consuming them. Returns the number of those before the next EXEC; -1 if that has
+   * not arrived, or if one of them cannot {@link Command.runsImmediately run immediately}.
    */
   countUntilExec({ decoder, server }: Client): number {
     let position = decoder.nextPosition;

@@ -1,7 +1,6 @@
 /**
- * Brings the keys of several commands into the processor's cache before the commands run. In a large database a look-up waits
- * for memory twice: for the index and for the record. The processor can wait for many places at once, but only if the code
- * asks for them right after each other.
+ * Prefetches the keys of several commands into the CPU cache before the commands run. In a large database a lookup has two cache misses:
+ * for the index and for the record. The CPU can overlap many cache misses, but only if the code issues the reads right after each other.
  */
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
 import type { Prefetchable } from '../../../data/keyspace/store/prefetchable.js';
@@ -11,16 +10,16 @@ import type { Command } from './command.js';
 
 /** A smaller table stays in the cache by itself. */
 const FEWEST_KEYS = 4 * 1024;
-/** A shorter batch has so few keys that to find them costs more than to wait for them. */
+/** A shorter batch has so few keys that finding them costs more than their cache misses. */
 const FEWEST_ARGUMENTS = 11;
-/** To find all keys of a longer one costs more than its first keys gain. Its handler calls {@link prefetchAhead}. */
+/** For a longer command, finding all keys costs more than prefetching its first keys gains. Its handler calls {@link prefetchAhead}. */
 const MOST_ARGUMENTS = 16 * 1024;
 const MOST_KEYS = 128;
 const KEYS_AHEAD = 32;
 
 const hashes = new Int32Array(MOST_KEYS);
 
-/** The hashes of the keys stay in the requests for the look-ups. A wrong guess only costs time. */
+/** The hashes of the keys stay in the requests for the lookups. A wrong guess only costs time. */
 export function prefetchKeys(
   table: KeyTable,
   requests: readonly Request[],
@@ -65,7 +64,7 @@ export function prefetchAhead(
   table.prefetch(hashes, found);
 }
 
-/** If the first two commands have the same large collection, the arguments after the key are taken for its members. */
+/** If the first two commands use the same large collection, the arguments after the key are assumed to be its members. */
 function prefetchMembers(table: KeyTable, requests: readonly Request[], count: number): boolean {
   const first = requests[0];
   const second = requests[1];

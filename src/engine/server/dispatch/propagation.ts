@@ -1,9 +1,9 @@
 /**
- * The single point where writes leave the server, for the append-only log and for the replicas' stream.
+ * The single point where writes leave the server, for the AOF and for the replicas' stream.
  *
- * An execution unit is a command with all its effects, a whole EXEC, or a script. Its writes are collected as bytes and sent
- * when it ends. A single write is sent as it is; several are sent between MULTI and EXEC. All sinks get the same bytes, unless a
- * command is for one destination only (a published message, redis.set_repl); each sink then gets a unit of its own.
+ * An execution unit is a command with all its effects, a whole EXEC, or a script. Its writes are collected as bytes and sent when it ends.
+ * A single write is sent as it is; several are sent between MULTI and EXEC. All sinks get the same bytes, unless a command is for one
+ * destination only (a published message, redis.set_repl); each sink then gets a unit of its own.
  *
  * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
  */
@@ -18,7 +18,7 @@ export type Destination = 'log' | 'replicas';
 /** The destinations that receive a command. */
 export type Audience = 'all' | Destination | 'nobody';
 
-/** In the place of a database: the command needs no SELECT, like MULTI and EXEC. */
+/** Used instead of a database number: the command needs no SELECT, like MULTI and EXEC. */
 export const NO_DATABASE = -1;
 
 /** Receives encoded commands in order. */
@@ -51,7 +51,7 @@ export class Propagation {
   audience: Audience = 'all';
   owner: UnitOwner | null = null;
   observer: PropagationObserver | null = null;
-  /** Clients of a shared link have left the unit open for the short writes of the next ones. */
+  /** Whether clients of a shared link have left the unit open for the short writes of the next clients. */
   isShared = false;
   private sinks: PropagationSink[] = [];
   private readonly writer: CommandWriter;
@@ -60,7 +60,7 @@ export class Propagation {
   private starts: number[] = [];
   private databaseIndexes: number[] = [];
   private audiences: Audience[] = [];
-  /** Replicas must get the unit whole or not at all. */
+  /** Whether replicas must get the unit atomically. */
   private isBound = false;
   /** The commands that stay in the buffers of their requests, by their index. They have no bytes in the writer. */
   private readonly held = new Map<number, HeldRange>();
@@ -102,7 +102,7 @@ export class Propagation {
   }
 
   /**
-   * Adds a write to the current execution unit. The caller writes `count` arguments at once, the name first.
+   * Adds a write to the current execution unit. The caller immediately writes `count` arguments, the name first.
    * @returns null if the write has no receiver
    */
   begin(databaseIndex: number, count: number): CommandWriter | null {
@@ -153,7 +153,7 @@ export class Propagation {
     if (this.isShared) this.owner?.endSharedUnit();
   }
 
-  /** Takes back the commands that were added since {@link length} had this value. */
+  /** Discards the commands that were added since {@link length} had this value. */
   truncate(length: number): void {
     if (length >= this.count) return;
     this.writer.length = this.starts[length];
@@ -161,7 +161,7 @@ export class Propagation {
     this.releaseFrom(length);
   }
 
-  /** Takes back the last command if an exception has kept its writer from completing it. */
+  /** Discards the last command if an exception has kept its writer from completing it. */
   dropIncomplete(): void {
     const { count, writer } = this;
     if (

@@ -1,5 +1,5 @@
 /**
- * Watches a client that repeats writes which were executed before: those of a master's stream, or those of a log. With
+ * Watches a client that replays writes which were executed before: those of a master's stream, or those of an AOF. With
  * `propagation-error-behavior stop` the first command that fails ends the replay, because its write would be missing.
  */
 import type { Database } from '../../../data/keyspace/database.js';
@@ -29,7 +29,7 @@ export interface ReplayError {
 export interface ReplayOwner {
   /** Whether the dataset may rightly differ from the one on which the commands were first executed. */
   mayDiffer(): boolean;
-  /** Called for each error that is worth a line in the log, also if the replay goes on. */
+  /** Called for each error that is worth a line in the log, also if the replay continues. */
   onError(error: ReplayError): void;
 }
 
@@ -58,12 +58,12 @@ export class ReplayWatch {
     return this.client.server.keyspace.dirty !== this.dirtyAtBegin;
   }
 
-  /** Takes back a SELECT of a transaction that has failed. */
+  /** Undoes a SELECT of a transaction that has failed. */
   restoreDatabase(): void {
     this.client.database = this.databaseAtBegin;
   }
 
-  /** A command of the client has failed or was refused. */
+  /** Called when a command of the client has failed or was refused. */
   noteError(command: Command | null, text: string): void {
     const name = command?.fullName ?? '<unknown>';
     // Masters before Redis 7.0 pass on a script that has written and then failed. It fails here in the same way.
@@ -71,7 +71,7 @@ export class ReplayWatch {
       LINK_COMMANDS.has(name) ||
       (SCRIPT_COMMANDS.has(name) && (this.hasChangedData || DATA_ERROR.test(text))) ||
       (isDataError(name, text) && this.owner.mayDiffer());
-    // The writes after it would change database 0, so no setting lets the replay go on.
+    // The writes after a refused SELECT would change database 0, so no setting lets the replay continue.
     if (name === 'select' && this.client.isSelectRefused) {
       return this.report(
         { commandName: name, text: `${text} (a cluster of this server has only database 0)` },
@@ -81,7 +81,7 @@ export class ReplayWatch {
     this.report({ commandName: name, text }, this.stops && !isExpected);
   }
 
-  /** A command of the client's script has failed or was refused. The script may catch the error. */
+  /** Called when a command of the client's script has failed or was refused. The script may catch the error. */
   noteScriptError(command: Command | null, text: string): void {
     const name = command?.fullName ?? '<unknown>';
     if (this.stops && !isDataError(name, text)) this.report({ commandName: name, text }, true);

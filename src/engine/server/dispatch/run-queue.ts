@@ -1,9 +1,9 @@
 /**
- * Bounds the time that commands take in one turn of the event loop, so that an overloaded server still sends heartbeats and answers votes
- * and health checks. docs/internals/requests.md has the rules.
+ * Bounds the time that commands take in one turn of the event loop, so that an overloaded server still sends heartbeats and responds to
+ * votes and health checks. docs/internals/requests.md has the rules.
  *
- * Commands run as they arrive until the turn's time is used up. From then on clients wait here, with their commands still in their
- * input, until the queue is empty again. Durations come from command-timing.ts, so the usual path reads no further clock.
+ * Commands run as they arrive until the turn's time is used up. From then on clients wait here, with their commands still in their input,
+ * until the queue is empty again. Durations come from command-timing.ts, so the usual path reads no further clock.
  */
 import type { Timer } from '../../../base/platform/platform.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
@@ -22,8 +22,8 @@ const TURN_MS = 8;
 /** A queued client runs for this long before the next one. */
 const SLICE_MS = 2;
 /**
- * A handshake or the replacement of a file needs many turns, and must not wait for a slow command in each of them. So data commands
- * rest after a long turn, for this share of its time.
+ * A handshake or the replacement of a file needs many turns, and must not wait for a slow command in each of them. So data commands back
+ * off after a long turn, for this fraction of its time.
  */
 const REST_SHARE = 1 / 20;
 const SHORTEST_REST_MS = 1;
@@ -36,13 +36,13 @@ type ClientQueue = FairQueue<ListKey, Client>;
 
 export class RunQueue {
   sliceBeganMs = 0;
-  /** From this monotonic time on the running client must ask {@link defers} before each command. */
+  /** From this monotonic time on, the running client must call {@link defers} before each command. */
   sliceEndMs = 0;
   /** The time that a master's stream may still take in this turn. */
   streamBudgetMs = TURN_MS;
   /** Counts the turns in which the queue was served. */
   turns = 0;
-  /** Commands do not run as they arrive. */
+  /** While true, commands are queued instead of running as they arrive. */
   isActive = false;
   /** Changed by {@link setThrottled}. */
   isThrottled = false;
@@ -97,7 +97,7 @@ export class RunQueue {
    * @param named the entry for the command's name in the table
    */
   defers(client: Client, request: Request, named: Command | undefined): boolean {
-    // Replies and the throttle wait for its acknowledgements.
+    // A replica is never deferred, because replies and the throttle wait for its acknowledgements.
     if (client.kind === 'replica') return false;
     const command = named?.calledBy(request);
     if (!isControl(client, command, request)) {
@@ -234,7 +234,10 @@ export class RunQueue {
   };
 }
 
-/** Logins, health checks, votes and all that members send except moving slots. Sentinels and proxies have no special login, so the command decides. */
+/**
+ * Whether a command is a control command: logins, health checks, votes and all that members send except slot migrations. Sentinels and
+ * proxies have no special login, so the command decides.
+ */
 function isControl(client: Client, command: Command | undefined, request: Request): boolean {
   if ((client.isHidden && !client.isImportingSlots) || command === undefined || command.allowedWhenBusy)
     return true;

@@ -1,6 +1,6 @@
 /**
- * The rules of cluster mode that the server's own parts need. The cluster sets them on the server. Without them a script may
- * use any key.
+ * The rules of cluster mode that the server's own components need. The cluster sets them on the server. Without them a script may use any
+ * key.
  */
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
@@ -26,7 +26,7 @@ export interface SlotRules {
   redirectionFor(client: Client, slot: number): string;
   /** The error that makes a proxy send the command again later, because the keys of its slot are on two nodes. */
   postponementFor(client: Client): string;
-  /** Keys have left for another node. It is called before the clients that wait for their deletion are served. */
+  /** Called when keys have migrated to another node, before the clients that wait for their deletion are served. */
   onKeysMoved(): void;
   /**
    * The error for a command of a script that may not use its keys here, beginning with the error code; null if it

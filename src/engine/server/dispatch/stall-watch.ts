@@ -1,10 +1,10 @@
 /**
- * Tells others which command is running, because a server that is stuck or has crashed cannot be asked.
+ * Reports in advance which command is running, because a server that is stuck or has crashed cannot be queried.
  *
- * A proxy gets notices on its link, past all replies that are buffered or held: `@+name` for a command that may end the
- * process, `@-` when such commands have ended quickly, and `@!name` when any other command has turned out slow. A command may end
- * the process if it was in flight when another master was lost, has broken an invariant, or is a script that takes much memory.
- * With `watchdog-period` a file names the command, too.
+ * A proxy gets notices on its link, ahead of all replies that are buffered or held: `@+name` for a command that may kill the process, `@-`
+ * when such commands have finished quickly, and `@!name` when any other command has turned out slow. A command may kill the process if it
+ * was in flight when another master was lost, has broken an invariant, or is a script that takes much memory. With `watchdog-period` a file
+ * names the command, too.
  */
 import { PULSE_FILE, STALL_FILE } from '../../../failover/stalled-command.js';
 import type { Watchdog } from '../../../base/platform/platform.js';
@@ -19,14 +19,14 @@ import type { Command } from './command.js';
 
 /** A command that has run this long is reported as slow, so it gets `STALLED` if its master is lost, even for another reason. */
 const SLOW_MS = 250;
-/** The guard of the process's memory keeps more than this free, so a script that takes less does not exhaust it. */
+/** The process's memory guard keeps more than this free, so a script that takes less cannot exhaust the memory. */
 const GREEDY_BYTES = 16 * 1024 * 1024;
 /** From this size on, copying or writing data may take long enough to look like a frozen server. */
 const BULK_BYTES = 8 * 1024 * 1024;
-/** As in Redis. */
+/** The minimum `watchdog-period`, as in Redis. */
 const LEAST_PERIOD_MS = 200;
 
-/** A proxy sends these itself when it makes a link, so they do not count as the commands that it has sent again. */
+/** A proxy sends these commands itself when it sets up a link, so they do not count among the commands that it has resent. */
 const SETUP_COMMANDS: ReadonlySet<string> = new Set(
   'session auth hello select client multi monitor subscribe psubscribe ssubscribe'.split(' '),
 );
@@ -43,15 +43,15 @@ export class StallWatch {
   private userDigest = textDigest('');
   private digest = 0;
   private family = 0;
-  /** The running command, which may be part of a transaction, is EVAL or one of its variants. */
+  /** Whether the running command, which may be part of a transaction, is EVAL or one of its variants. */
   private runsEval = false;
   private watchdog: Watchdog | null = null;
   /** The client whose command is running or suspended. */
   private client: Client | null = null;
   private name = '';
-  /** When the command becomes slow; Infinity if no proxy has to be told. */
+  /** When the command becomes slow; Infinity if no proxy has to be notified. */
   private slowAtMs = Infinity;
-  /** The proxy was told that the command may end the process. */
+  /** Whether the proxy was notified that the command may kill the process. */
   private isDangerous = false;
   /** The last notice for the input that is being executed. */
   private announced: { readonly client: Client; readonly name: string; readonly isSlow: boolean } | null =
@@ -59,7 +59,7 @@ export class StallWatch {
 
   constructor(private readonly server: Server) {}
 
-  /** The members give a slow command more time than any other silence. They know of it only from the watchdog. */
+  /** Whether the members give a slow command more time than any other silence. They learn of it only from the watchdog. */
   get excusesSlowCommands(): boolean {
     return this.hasBusyTimeout && this.watchdog !== null;
   }
@@ -84,7 +84,7 @@ export class StallWatch {
     this.watchdog = null;
   }
 
-  /** Writes of the log or of the master have ended once before. So they are no stall, however long they take. */
+  /** Writes from the AOF or from the master have completed once before. So they do not count as a stall, however long they take. */
   setReplaying(isReplaying: boolean): void {
     if (this.watchdog === null || this.client !== null || this.bulkSinceMs !== null) return;
     this.watchdog.setPulsing(isReplaying);
@@ -94,7 +94,7 @@ export class StallWatch {
 
   /**
    * Even a constant-time command may copy a huge value. Watching each of them would cost too much, so a client's slice counts as one piece
-   * of work. Writing the log within a slice is left out, because a blocked disk must not look like work.
+   * of work. Writing the AOF within a slice is left out, because a blocked disk must not look like work.
    */
   setExecuting(isExecuting: boolean): void {
     if (this.watchdog !== null && this.bulkSinceMs === null) this.watchdog.setPulsing(isExecuting);
@@ -105,11 +105,11 @@ export class StallWatch {
     if (endMs - beganMs >= SLOW_MS && endMs > this.lastSlow.endMs) this.noteDuration(beganMs, endMs);
   }
 
-  /** So many bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
+  /** Called when bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
   noteBytes(bytes: number): void {
     if (bytes < BULK_BYTES || this.watchdog === null || this.bulkSinceMs !== null) return;
     const { server } = this;
-    // The command that has made the bytes belongs to the same silence.
+    // The slow work is dated from the start of the turn, because the command that produced the bytes is part of the same silence.
     this.bulkSinceMs = server.steadyClock.toMonotonic(server.steadyNowMs);
     this.watchdog.setPulsing(true);
     server.scheduleTurnEnd();
@@ -156,7 +156,7 @@ export class StallWatch {
     this.watchdog.setDigests(this.digest, this.family);
   }
 
-  /** A script with this SHA-1 begins. */
+  /** Called when a script with this SHA-1 begins. */
   noteScript(sha: string): void {
     if (this.client === null || !this.runsEval) return;
     const digest = this.name === 'exec' ? this.digest : withScript(this.digest, sha);
@@ -184,7 +184,7 @@ export class StallWatch {
     if (bytes >= GREEDY_BYTES) this.noteDanger();
   }
 
-  /** The command may end the process at any moment. */
+  /** Reports that the command may kill the process at any time. */
   noteDanger(): void {
     const { client } = this;
     if (client === null || client.proxiedAddress === null || this.isDangerous) return;
@@ -192,7 +192,7 @@ export class StallWatch {
     this.announce(client, true);
   }
 
-  /** The command has ended, unless it is suspended. */
+  /** Called when the command has ended, unless it is suspended. */
   end(): void {
     if (this.server.suspension.isActive) return;
     this.check();
@@ -202,7 +202,9 @@ export class StallWatch {
     this.slowAtMs = Infinity;
   }
 
-  /** No further command of this client is executed now. A slow command stays blamed until its reply, which may never be sent. */
+  /**
+   * Called when no further command of this client is executed now. A slow command stays reported until its reply, which may never be sent.
+   */
   endInput(): void {
     const { announced } = this;
     if (announced === null) return;
@@ -224,14 +226,14 @@ export class StallWatch {
   }
 }
 
-/** The address of a client for the log. A proxy's word about its own client is not checked, so both addresses are shown. */
+/** The address of a client for the log. The address that a proxy claims for its own client is not verified, so both addresses are shown. */
 export function describeOrigin({ connection, proxiedAddress }: Client): string {
   if (proxiedAddress === null || connection === null) return addressOf(connection, 'remote');
   return `${proxiedAddress} (through the proxy at ${socketAddressOf(connection, 'remote')})`;
 }
 
 function send(client: Client, notice: string): void {
-  // A notice must not end up inside a reply, or on a link that the proxy passes on without a look.
+  // A notice must not end up inside a reply, or on a link that the proxy forwards without parsing.
   const isInsideReply = client.mayHaveHalfReply && client.reply.pendingBytes + client.heldBytes > 0;
   if (client.closed || isInsideReply || client.kind !== 'normal') return;
   client.connection?.write(Buffer.from(`@${notice}\r\n`, 'latin1'));

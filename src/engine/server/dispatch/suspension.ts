@@ -101,7 +101,7 @@ export class Suspension implements Gate {
     server.gates.remove(this);
     server.blocking.release(client);
     rest?.();
-    // `rest` may have been suspended as well.
+    // The continuation may have been suspended as well.
     server.stalls.end();
     server.dispatcher.endSuspended(client);
     this.releaseHeld();

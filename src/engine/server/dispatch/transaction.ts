@@ -12,7 +12,7 @@ const MOST_FREE_WRITERS = 16;
 
 export class Transaction {
   readonly commands: Command[] = [];
-  /** A command was refused while queueing, so EXEC replies EXECABORT. */
+  /** Whether a command was refused while queueing, so that EXEC replies EXECABORT. */
   failed = false;
   /** Whether any queued command changes keys, and whether any does so or may replicate. */
   writesKeys = false;
@@ -22,7 +22,7 @@ export class Transaction {
   /** Whether all queued commands may run on a replica without a link to its master, and while a dataset is loaded. */
   allowedWhenStale = true;
   allowedWhileLoading = true;
-  /** Whether the reply to any queued command tells of the dataset. */
+  /** Whether the reply to any queued command reveals something of the dataset. */
   tellsOfData = false;
   /** Bytes of the queued arguments, for `multi-mem` of CLIENT LIST. */
   queuedBytes = 0;

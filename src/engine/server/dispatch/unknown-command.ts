@@ -1,7 +1,7 @@
 /** The error for a command that this server does not have. */
 import type { Request } from '../../../base/resp/request.js';
 
-/** The error shows so many characters of the name, and as many of the arguments. */
+/** The error shows at most this many characters of the name, and as many of the arguments. */
 export const UNKNOWN_ARGUMENTS_LENGTH = 128;
 
 /** The commands for the types of Redis 8 that this server does not have. */

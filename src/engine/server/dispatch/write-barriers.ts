@@ -1,23 +1,23 @@
 /**
- * Keeps the queued writes of a closed client ahead of the data commands that may have arrived after them. An application that has given up on a
- * connection may undo its writes on another one.
+ * Keeps the queued writes of a closed client ahead of the data commands that may have arrived after them. An application that has given up
+ * on a connection may undo its writes on another one.
  *
  * The order of reading is not that of arrival: epoll first reports the sockets that it has reported before, and a large write takes several
  * polls. So all input between two turns with data commands is one round, in which closed clients go first.
  *
- * Nobody is taken out of the run queue. When the turn of a later command comes, the closed client runs in its place.
+ * No client is removed from the run queue. When it is a later command's turn, the closed client runs instead.
  */
 import type { Client } from '../clients/client.js';
 
-/** A close shows one poll after the input before it, and Node reports a reset one turn later still. */
+/** A close becomes visible one poll after the input before it, and Node reports a reset one turn later still. */
 const POLLS_AFTER_INPUT = 2;
-/** Input that never pauses delays the data commands by at most so many polls. */
+/** Input that never pauses delays the data commands by at most this many polls. */
 const MAX_EXTRA_POLLS = 6;
 /** Other work runs between the polls, so they also end after this share of the last turn with data commands. */
 const POLLING_SHARE = 1 / 2;
 const MIN_POLLING_MS = 4;
 
-/** The place of a client's last input. */
+/** The position of a client's last input in the order of arrival. */
 export interface Arrival {
   round: number;
   order: number;
@@ -35,13 +35,13 @@ export class WriteBarriers {
   /** The writers of this round, in the order of reading. Their close may still be behind unread input. */
   private readonly recent = new Set<Client>();
 
-  /** For input that has just been read. */
+  /** Records the arrival of input that has just been read. */
   stamp(arrival: Arrival): void {
     arrival.round = this.round;
     arrival.order = ++this.lastOrder;
   }
 
-  /** A client has sent input that waits, or is incomplete. */
+  /** Called when a client has sent input that waits, or is incomplete. */
   noteUnexecutedInput(): void {
     this.neededPolls = POLLS_AFTER_INPUT;
   }

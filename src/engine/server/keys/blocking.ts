@@ -21,8 +21,8 @@ import { WaitQueues, type Waiter, type WaitQueue } from './wait-queues.js';
 export type KeepsWaiting = (entry: Entry) => boolean;
 
 /**
- * The state of a wait. A `keys` wait is served by executing the command again, an `other` wait (WAIT, FAILOVER and
- * others) by the part that began it.
+ * The state of a wait. A `keys` wait is served by executing the command again, an `other` wait (WAIT, FAILOVER and others) by the component
+ * that began it.
  */
 export interface BlockedState {
   readonly kind: 'keys' | 'other';
@@ -82,8 +82,8 @@ export class Blocking {
   }
 
   /**
-   * Whether a command without data may block. Inside EXEC, in a script and in a replication stream it must reply at
-   * once, as after a timeout.
+   * Whether a command without data may block. Inside EXEC, in a script and in a replication stream it must reply immediately, as after a
+   * timeout.
    */
   mayBlock(client: Client): boolean {
     return !client.isTrusted && !this.server.dispatcher.deniesBlocking;

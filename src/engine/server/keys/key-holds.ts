@@ -19,7 +19,7 @@ const SCRIPTS = new Set(['eval', 'evalsha', 'fcall']);
 
 /** One key that is held. */
 export class KeyHold {
-  /** The key was changed or has expired since the hold began. */
+  /** Whether the key was changed or has expired since the hold began. */
   isChanged = false;
   /** Waiting clients. Created on demand, because they are rare. */
   waiting: Client[] | null = null;

@@ -42,9 +42,9 @@ export class Notifications {
     if (!pubsub.hasListeners && pubsub.kept?.isOn !== true) return;
     const classes = this.keyspace.notifiedClasses;
     const { key, database } = entry;
-    // The owner of a hidden slot, or of one that has left, publishes the events of its keys.
+    // The events of a hidden slot, or of a slot that has migrated away, are published by the slot's owner.
     const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true || this.isForeign(key);
-    // A read must add nothing to the replication stream.
+    // A key miss is not retained, because a read must add nothing to the replication stream.
     let origin = event === KEY_MISS ? Origin.Unkept : Origin.Kept;
     if (isOfMove && this.keyspace.slotIndex !== null) origin = Origin.Move;
     // For a key of nearly the maximum length the name of the channel would exceed the maximum length of a string.
@@ -54,7 +54,7 @@ export class Notifications {
       this.send(`__keyevent@${database.index}__:${event.name}`, key, origin);
   }
 
-  /** @param origin `Kept` if the event may be kept */
+  /** @param origin `Retained` if the event may be retained */
   private send(channel: string, text: string, origin: Origin): void {
     const { kept } = this.pubsub;
     const isUnkept = origin === Origin.Kept && !(kept?.isOn === true && kept.keepEvent(channel, text));

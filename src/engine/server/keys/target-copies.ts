@@ -5,23 +5,23 @@
 export interface TargetCopies {
   /** The name of this node's connections to a target, by which the target refuses the keys of a replaced master. */
   readonly senderName: string;
-  /** Fast path: the target of some slot may have copies. */
+  /** Fast path: whether the target of any slot may have copies. */
   readonly arePossible: boolean;
-  /** The target may have a copy of this key, which MIGRATE must replace. */
+  /** Whether the target may have a copy of this key, which MIGRATE must replace. */
   mayExist(key: string): boolean;
-  /** The key has changed here, so MIGRATE must replace or delete the copy even if the key does not exist. */
+  /** Whether the key has changed here, so that MIGRATE must replace or delete the copy even if the key does not exist. */
   isPinned(key: string): boolean;
-  /** MIGRATE has sent this key and keeps it, because it does not know whether the target has stored it. */
+  /** Records that MIGRATE has sent this key but keeps it, because it does not know whether the target has stored it. */
   noteUnsettled(key: string, targetId: string | null): void;
   /** The node to which the key's slot is migrating; null: there is none. */
   targetIdOf(key: string): string | null;
-  /** The client is a former target that sends its copy back, and this node's state of the key counts. */
+  /** Whether the client is a former target that sends its copy back, in which case this node's state of the key prevails. */
   isReturnedCopy(key: string, clientName: string): boolean;
-  /** The copies to remove now; null: there are none, or their targets cannot be asked. */
+  /** The copies to remove now; null if there are none, or if their targets cannot be reached. */
   nextRemoval(): CopyRemoval | null;
-  /** The key was changed or deleted. @param isHeld MIGRATE is sending it */
+  /** Records that the key was changed or deleted. @param isHeld MIGRATE is sending it */
   noteChange(key: string, isHeld: boolean): void;
-  /** The target has the last state of the key. Called before the key is deleted here. */
+  /** Records that the target has the last state of the key. Called before the key is deleted here. */
   noteMoved(key: string): void;
 }
 
@@ -31,9 +31,9 @@ export interface CopyRemoval {
   readonly port: number;
   readonly keys: readonly string[];
   onRemoved(): void;
-  /** @param wasReached the target has answered on this connection */
+  /** @param wasReached the target has responded on this connection */
   onFailed(errorText: string, wasReached: boolean): void;
 }
 
-/** A copy is removed by a RESTORE-ASKING with this absolute expiry time, by which the target tells it from a step of MIGRATE. */
+/** A copy is removed by a RESTORE-ASKING with this absolute expire time, by which the target distinguishes it from a step of MIGRATE. */
 export const COPY_REMOVAL_TIME = '2';

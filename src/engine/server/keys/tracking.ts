@@ -61,7 +61,7 @@ export interface TrackingContext {
 const FORGOTTEN_AT_ONCE = 100;
 
 export class Tracking implements Gate {
-  /** The first rank, because it must see every command. It refuses none. */
+  /** This gate has the first rank, because it must see every command. It refuses none. */
   readonly rank = GateRank.Cluster;
   clientCount = 0;
   /** The ids of the clients that read each key. The entries of a closed client are removed when the keys change. */
@@ -70,7 +70,7 @@ export class Tracking implements Gate {
   private readerCount = 0;
   private hasChangedPrefixes = false;
   private roundsAboveLimit = 0;
-  /** Yields the oldest keys. A new iterator for each command would first pass the places of all removed keys. */
+  /** Yields the oldest keys. A new iterator for each command would first have to skip the slots of all removed keys. */
   private oldestKeys: Iterator<string, void> | null = null;
   /** The tracking client whose command is running. */
   private running: Client | null = null;
@@ -206,7 +206,7 @@ export class Tracking implements Gate {
     }
   }
 
-  /** Called after FLUSHALL. Tells clients at once that all keys are invalid. */
+  /** Called after FLUSHALL. Immediately notifies clients that all keys are invalid. */
   flushed(): void {
     if (this.clientCount > 0) {
       for (const client of this.server.allClients()) if (client.tracking !== null) this.sendTo(client, null);

@@ -17,7 +17,7 @@ export class WaitQueue {
   last: Waiter | null = null;
   /** The number of clients that also wait for the deletion of the key. */
   deletionWaiterCount = 0;
-  /** The queue is among those that will be served. */
+  /** Whether the queue is among those that will be served. */
   isReady = false;
 
   constructor(

@@ -100,7 +100,7 @@ export class Watching {
       watched.touch();
   }
 
-  /** After a flush, a swap or a load: all keys that exist in the old table or in the present one count as changed. */
+  /** After a flush, a swap or a load: all keys that exist in the old table or in the current one count as changed. */
   tableReplaced(database: Database, before: KeyTable): void {
     for (const key of this.byKey.get(database)?.keys() ?? []) {
       if (database.named(key, before).exists || database.named(key).exists) this.keyTouched(database, key);

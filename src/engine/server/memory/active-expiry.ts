@@ -18,7 +18,7 @@ const MOST_STEPS_FOR_WRITES = 64 * 1024;
 
 /** One kind of things that expire: keys, fields of hashes, or message ids of streams. */
 interface Kind {
-  /** Returns the number of steps; less than `mostSteps` if nothing is due any more. */
+  /** Returns the number of steps; less than `maxSteps` if nothing is due any more. */
   readonly expireDue: (database: Database, mostSteps: number) => number;
   nextDatabase: number;
 }

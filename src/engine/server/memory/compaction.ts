@@ -21,18 +21,18 @@ import type { Server } from '../server.js';
 const MIB = 1024 * 1024;
 const RECORDS_PER_SLICE = 2000;
 const VALUES_PER_SLICE = 2000;
-/** A copy to memory that the system has yet to provide takes several times as long as one into a hole. */
+/** A copy to memory that the system has yet to page in takes several times as long as one into a hole. */
 const RETIRED_BYTES_PER_SLICE = MIB;
 const DRAINED_BYTES_PER_SLICE = 4 * MIB;
 const PAUSE_MS = 1;
-/** Regions may have so many bytes in holes, and this share of their used bytes more. */
+/** Regions may have this many bytes in holes, plus this fraction of their used bytes. */
 const ALLOWED_HOLE_BYTES = 8 * MIB;
 const ALLOWED_HOLE_SHARE = 1 / 8;
-/** A full cache may have more, because it soon fills its holes, and moving blocks would raise its peak. */
+/** A full cache may have more holes, because it soon fills them, and moving blocks would raise its peak memory. */
 const FULL_CACHE_FACTOR = 3;
-/** Holes that last so many checks are not about to be filled again. */
+/** Holes that last for this many checks are not about to be filled again. */
 const PATIENT_CHECKS = 10;
-/** The share of the data that may lie in the old place and in the new one at the same time. */
+/** The fraction of the data that may exist at both its old and its new location at the same time. */
 const MOVED_SHARE = 1 / 16;
 const MOST_GARBAGE_BYTES = 32 * MIB;
 
@@ -40,7 +40,7 @@ export class Compaction {
   /** The records that were moved, for INFO. */
   movedRecords = 0;
   private regions: Regions | null = null;
-  /** The tables whose blocks may still lie in places that are being left; null if there are none. */
+  /** The tables whose blocks may still lie in memory that is being vacated; null if there are none. */
   private unmoved: KeyTable[] | null = null;
   private checksWithHoles = 0;
   private evictedKeys = 0;
@@ -71,7 +71,7 @@ export class Compaction {
     useRegions((this.regions = new Regions()));
   }
 
-  /** MEMORY PURGE: does not wait whether free memory is needed again, and leaves less of it. */
+  /** MEMORY PURGE: compacts without waiting to see whether the free memory is needed again, and leaves less of it. */
   purge(): void {
     this.isPurging = true;
     this.schedule();
@@ -87,7 +87,7 @@ export class Compaction {
     this.checksWithHoles = hasHoles ? this.checksWithHoles + 1 : 0;
     this.evictedKeys = evictedKeys;
     this.mayDrain = true;
-    // A load has another thread touch its new memory.
+    // Skipped during a load, where another thread already touches the new memory.
     if (!this.server.memory.process.isFull && this.server.persistenceStatus.loading === null)
       regions?.preparePages();
     this.work();
@@ -95,7 +95,7 @@ export class Compaction {
 
   /** Does a slice if there is work. A turn that has evicted keys calls it too, so that it keeps pace with the writes. */
   work(): void {
-    // A suspended command may have entries.
+    // A suspended command may hold entries, whose records must not move.
     if (this.server.dispatcher.isExecuting) return;
     if (
       freePostponedBlocks(VALUES_PER_SLICE) ||

@@ -20,19 +20,19 @@ export const PROCESS_IS_FULL = 'OOM command not allowed when the process is near
 const ALWAYS_ALLOWED_IN_MULTI = new Set(['exec', 'discard', 'multi', 'quit', 'reset']);
 /** The counted memory of an empty server, about that of Redis. */
 const STARTUP_BYTES = 1024 * 1024;
-/** The writes of a unit are copied as its buffer grows, and again for the replicas and for the log. */
+/** The writes of an execution unit are copied as its buffer grows, and again for the replicas and for the AOF. */
 const COPIES_OF_UNIT = 3;
-/** Deletions may add so much to a unit, however short memory is. */
+/** Deletions may add this much to an execution unit, however short memory is. */
 const SMALL_UNIT_BYTES = 1024 * 1024;
 /**
- * The count grows by at most so many times the bytes that the process notes as taken, and by some blocks that were kept
+ * The server's count grows by at most this multiple of the bytes that the process records as allocated, plus some blocks that were cached
  * for reuse. The worst case is a short command that copies the longest value of a record.
  */
 const MOST_GROWTH_PER_TAKEN_BYTE = 128;
 const UNNOTED_BYTES = 4 * 1024 * 1024;
 /** Pause between two rounds of an eviction that needs several. */
 const EVICTION_PAUSE_MS = 1;
-/** Keys that move one by one cannot be dropped again, so they leave room for the buffers of the move. */
+/** Keys that migrate one by one cannot be dropped again, so they leave room for the buffers of the migration. */
 const SHARE_FOR_MOVED_KEYS = 0.95;
 
 export class MemoryUsage implements Gate {
@@ -45,7 +45,7 @@ export class MemoryUsage implements Gate {
   reclaimFromMoves: (() => boolean) | null = null;
   private readonly eviction: Eviction;
   private isEvictionScheduled = false;
-  /** The value of `takenBytes` below which `maxmemory` cannot have been reached, so commands need not add up the count. */
+  /** The value of `allocatedBytes` below which `maxmemory` cannot have been reached, so commands need not add up the count. */
   private withinLimitUpTo = 0;
 
   constructor(private readonly server: Server) {
@@ -54,7 +54,7 @@ export class MemoryUsage implements Gate {
     this.pressure = new MemoryPressure(server, this.process);
   }
 
-  /** Called when all parts whose memory counts are composed. */
+  /** Called when all components whose memory counts are composed. */
   start(): void {
     const { config } = this.server;
     const limits = ['maxmemory', 'memory-limit-divisor', 'memory-limit-floor'] as const;
@@ -81,7 +81,7 @@ export class MemoryUsage implements Gate {
     return used;
   }
 
-  /** Memory that eviction cannot reduce. Each eviction adds to it, because replicas and the log get the deletions. */
+  /** Memory that eviction cannot reduce. Each eviction adds to it, because replicas and the AOF get the deletions. */
   get notCountedBytes(): number {
     return (
       this.server.replicationMemory().beyondBacklogBytes + this.server.persistenceStatus.aofBufferedBytes
@@ -138,7 +138,7 @@ export class MemoryUsage implements Gate {
     return this.process.hasRoom(requestBytes + unitBytes * COPIES_OF_UNIT) ? null : DOES_NOT_FIT;
   }
 
-  /** The error for a large argument that is still arriving. A suspended script would take the question for one of its own. */
+  /** The error for a large argument that is still arriving. A suspended script would mistake this check for one of its own allocations. */
   readonly refusalOfInput = (bytes: number): string | null =>
     this.server.suspension.isActive || this.process.hasRoom(bytes) ? null : DOES_NOT_FIT;
 

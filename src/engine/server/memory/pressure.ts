@@ -1,6 +1,6 @@
 /**
- * Releases the memory that is not data before a write is refused: the stream for replicas that writes do not need, cached scripts, and the
- * output of clients that do not read. All of it can be had again, or belongs to the one who has caused the shortage.
+ * Releases memory that is not data before a write is refused: the stream for replicas that writes do not need, cached scripts, and the
+ * output of clients that do not read. All of it can be recreated, or belongs to the client that has caused the shortage.
  */
 import { evictionLimitBytes } from '../../../base/config/memory-limit.js';
 import type { Server } from '../server.js';
@@ -14,10 +14,10 @@ const PRESSURE_SHARE = 0.8;
 const MEMBER_PROCESS_BYTES = 90 * MEGABYTE;
 /** A client is evicted when it has not read for this time. The kernel's buffers hide the progress of a slow reader for seconds. */
 const STALL_MS = 5000;
-/** The same while the process is so full that it refuses writes. */
+/** The stall time while the process is so full that it refuses writes. */
 const URGENT_STALL_MS = 1000;
 const RETRY_MS = 50;
-/** Writes must have been refused for this long before a restart is asked for. */
+/** Writes must have been refused for this long before a restart is requested. */
 const EXHAUSTION_MS = 3000;
 
 export interface ReleasableMemory {
@@ -28,7 +28,7 @@ export interface ReleasableMemory {
 }
 
 export class MemoryPressure {
-  /** Other parts add theirs. */
+  /** The memory that can be released. Other components add theirs. */
   readonly releasable: ReleasableMemory[] = [];
   private readonly readers: StalledReaders;
   private fullSinceMs = Infinity;
@@ -41,7 +41,10 @@ export class MemoryPressure {
     this.readers = new StalledReaders(server);
   }
 
-  /** Writes are refused although a new process would have room for the same data, for example because the allocator keeps freed memory. */
+  /**
+   * Whether writes are refused although a new process would have room for the same data, for example because the allocator keeps freed
+   * memory.
+   */
   get isExhausted(): boolean {
     const { server } = this;
     return (
@@ -90,7 +93,7 @@ export class MemoryPressure {
     return memory.read() - memory.notCountedBytes - outputBytes - evictionLimitBytes(config.values);
   }
 
-  /** A search looks at all clients, so a flood of refused writes must not start one each. */
+  /** A search visits all clients, so a flood of refused writes must not start one each. */
   private mayTry(): boolean {
     const { steadyNowMs, dispatcher } = this.server;
     if (dispatcher.isExecuting || steadyNowMs - this.triedAtMs < RETRY_MS) return false;

@@ -13,7 +13,7 @@ const MEGABYTE = 1024 * 1024;
 /** Writes are refused above these shares of the limits. The rest is for replies, snapshots and the garbage collector. */
 const RESIDENT_SHARE = 0.85;
 const HEAP_SHARE = 0.92;
-/** A command, transaction or script that has begun may go on up to this share, so that few stop half-way. */
+/** A command, transaction or script that has begun may continue up to this share, so that few stop half-way. */
 const FINAL_RESIDENT_SHARE = (1 + RESIDENT_SHARE) / 2;
 const FINAL_HEAP_SHARE = (1 + HEAP_SHARE) / 2;
 /** The system's figures are read again when this share of the free memory may have been used, but not for less than these bytes. */
@@ -25,7 +25,7 @@ const GARBAGE_SHARE = 1 / 8;
 const FAR_BYTES = 2048 * MEGABYTE;
 /** The periodic checks between two readings while the limit is far, and between two collections while it is reached. */
 const CHECKS_PER_SECOND = 10;
-/** The most and the least that a script may hold, as shares of the limit. */
+/** The maximum and the minimum that a script may hold, as shares of the limit. */
 const MOST_SCRIPT_SHARE = 1 / 4;
 const LEAST_SCRIPT_SHARE = 1 / 32;
 /** The rule for sizing in docs/reference/member.md: the idle process, and the factor for `maxmemory`. */
@@ -33,12 +33,12 @@ const IDLE_BYTES = 80 * MEGABYTE;
 const PEAK_FACTOR = 1.3;
 
 export class ProcessMemory {
-  /** No command that needs memory may run. */
+  /** While true, no command that needs memory may run. */
   isFull = false;
   limitBytes = Infinity;
-  /** At the last reading. */
+  /** The resident set size at the last reading. */
   residentBytes = 0;
-  /** A running script hears of the bytes that its commands are about to take. */
+  /** The running script, which is notified of the bytes that its commands are about to allocate. */
   requester: { noteRequest(bytes: number): void } | null = null;
   /** The memory that the process may still take, at the last reading. */
   private freeBytes = Infinity;
@@ -47,10 +47,10 @@ export class ProcessMemory {
   /** The room up to the final shares at the last reading: that of the process, and that of the heap. */
   private residentRoomBytes = Infinity;
   private heapRoomBytes = Infinity;
-  /** The bytes that commands have noted since the start, and {@link takenBytes} at the last collection. */
+  /** The bytes that commands have recorded since the start, and {@link allocatedBytes} at the last collection. */
   private notedBytes = 0;
   private takenAtCollection = 0;
-  /** The values of {@link takenBytes} at which the next reading is due, and up to which there is room without one. */
+  /** The values of {@link allocatedBytes} at which the next reading is due, and up to which there is room without one. */
   private nextReadingAt = 0;
   private safeUpTo = 0;
   private checksSinceReading = 0;
@@ -63,7 +63,7 @@ export class ProcessMemory {
     this.measure();
   }
 
-  /** Whether commands must call {@link noteCount}, because they could use the memory up between two checks. */
+  /** Whether commands must call {@link onCountChanged}, because they could use the memory up between two checks. */
   get isNearLimit(): boolean {
     return this.freeBytes < FAR_BYTES;
   }
@@ -74,7 +74,7 @@ export class ProcessMemory {
     return Math.max(limitBytes * LEAST_SCRIPT_SHARE, Math.min(limitBytes * MOST_SCRIPT_SHARE, freeBytes / 2));
   }
 
-  /** The unsent replies of a client at which its command is stopped. */
+  /** The size of a client's unsent replies at which its command is stopped. */
   get replyLimitBytes(): number {
     return Math.max(this.freeBytes, 0) + this.limitBytes * (FINAL_RESIDENT_SHARE - RESIDENT_SHARE);
   }
@@ -103,7 +103,7 @@ export class ProcessMemory {
     return true;
   }
 
-  /** Whether the process stays within the final shares of its limits with so many more bytes outside of the heap. */
+  /** Whether the process stays within the final shares of its limits with this many more bytes outside of the heap. */
   hasRoom(bytes: number): boolean {
     this.requester?.noteRequest(bytes);
     return this.takenBytes + bytes <= this.safeUpTo || this.findRoom(bytes);
@@ -141,7 +141,7 @@ export class ProcessMemory {
     );
   }
 
-  /** An estimate of all memory that was ever taken. It only grows, because the system's figure falls late. */
+  /** An estimate of all memory that was ever allocated. It only grows, because the system's figure falls late. */
   get takenBytes(): number {
     return this.notedBytes + blockCounts.allocatedBytes;
   }
@@ -161,7 +161,7 @@ export class ProcessMemory {
     this.countedBytes = countedBytes;
     this.checksSinceReading = 0;
     this.measure();
-    // V8 does not know the limit, so garbage may be the reason.
+    // V8 does not know the container's limit, so uncollected garbage may be the reason.
     if (this.freeBytes <= 0 && this.checksSinceCollection >= CHECKS_PER_SECOND) this.collect();
     const wasFull = this.isFull;
     this.isFull = this.freeBytes <= 0;

@@ -1,21 +1,20 @@
 /**
  * Deletes all keys of slots that this cluster master has lost. It works in slices and propagates each deletion.
  *
- * Clients are served between slices. The cluster's gate redirects their commands for these slots, so no client sees
- * a part of a slot or adds to it. Before this node takes a slot again, the caller must {@link
- * SlotDeletion.complete} its deletion, so that old keys do not mix with the new ones.
+ * Clients are served between slices. The cluster's gate redirects their commands for these slots, so no client sees a part of a slot or
+ * adds to it. Before this node takes a slot again, the caller must {@link SlotDeletion.complete} its deletion, so that old keys do not mix
+ * with the new ones.
  *
- * No slice runs while writes are paused, because a shutdown and a hand-over rely on a dataset that does not change.
+ * No slice runs while writes are paused, because a shutdown and a switchover rely on a dataset that does not change.
  *
- * A slice is limited by a number of keys instead of a duration, because in the simulator the time is constant
- * within a step.
+ * A slice is limited by a number of keys instead of a duration, because in the simulator the time is constant within a step.
  */
 import type { Timer } from '../../../base/platform/platform.js';
 import { DELETED } from '../../../data/keyspace/key-events.js';
 import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 
-/** Takes less than a millisecond, and about two in a process that has not deleted keys before. */
+/** A slice of this many keys takes less than a millisecond, and about two in a process that has not deleted keys before. */
 const KEYS_PER_SLICE = 100;
 const SLICE_INTERVAL_MS = 1;
 const PAUSED_INTERVAL_MS = 10;
@@ -26,7 +25,7 @@ export class SlotDeletion {
 
   constructor(private readonly server: Server) {}
 
-  /** Runs the first slice at once, unless writes are paused. Slots without keys are skipped. */
+  /** Runs the first slice immediately, unless writes are paused. Slots without keys are skipped. */
   begin(slots: Iterable<number>): void {
     const { slotIndex } = this.server.keyspace;
     for (const slot of slots) if (slotIndex !== null && slotIndex.countIn(slot) > 0) this.pending.add(slot);
@@ -42,14 +41,14 @@ export class SlotDeletion {
     return this.pending.has(slot);
   }
 
-  /** Deletes the remaining keys of a slot at once, if the slot is being deleted. */
+  /** Deletes the remaining keys of a slot synchronously, if the slot is being deleted. */
   complete(slot: number): void {
     if (!this.pending.delete(slot) || this.server.role !== 'master') return;
     this.deleteKeys(slot, Infinity);
     this.server.dispatcher.endUnit(true);
   }
 
-  /** Deletes all keys of a slot for the running command of a client. The deletions are propagated in its place. */
+  /** Deletes all keys of a slot for the running command of a client. The deletions are propagated instead of that command. */
   deleteFor(client: Client, slot: number): void {
     this.deleteKeys(slot, Infinity, client);
   }

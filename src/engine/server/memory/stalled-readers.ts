@@ -1,8 +1,8 @@
-/** Finds the clients that do not read their output. What they send says nothing about that. */
+/** Finds the clients that do not read their output. A client that keeps sending may still not be reading. */
 import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 
-/** Closing a client with less would gain little. */
+/** Closing a client with less unread output would gain little. */
 const MIN_UNREAD_BYTES = 1024 * 1024;
 /** A client that reads less than this while it is observed counts as stalled. */
 const MIN_PROGRESS_BYTES = 64 * 1024;

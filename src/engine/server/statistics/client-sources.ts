@@ -1,13 +1,14 @@
 /**
  * `CLIENT LIST SOURCES`: the commands and the time of clients, summed by host, name and user, so that a pool or a stream of short
- * connections is one line. The sums begin with the first question, and end when the questions do. A reader takes their differences.
+ * connections is one line. Summing starts with the first query, and stops when the queries stop. A reader computes the differences between
+ * two replies.
  */
 import { BytesMap } from '../../../base/resp/bytes-map.js';
 import { OBSERVER_NAME } from '../../../base/resp/observers.js';
 import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 
-/** The sums end after this time without a question, and a source is forgotten after this time without a command. */
+/** Summing stops after this time without a query, and a source is forgotten after this time without a command. */
 const KEPT_MS = 60_000;
 const MOST_SOURCES = 1000;
 const FURTHER_SOURCES = 'host=* name= user=*';
@@ -20,7 +21,7 @@ interface Work {
 
 export class ClientSources {
   private sums = new BytesMap<Work & { activeAtMs: number }>();
-  /** The work of each client that is in the sums, or that came before them. */
+  /** For each client, the work that is already in the sums or that preceded them. */
   private readonly counted = new WeakMap<Client, Work>();
   private askedAtMs = -Infinity;
 

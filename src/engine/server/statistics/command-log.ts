@@ -14,7 +14,7 @@ export interface LoggedCommand {
   readonly args: readonly string[];
   readonly clientAddress: string;
   readonly clientName: string;
-  /** It has come from the master or from a file, so it has run before. */
+  /** Whether the command came from the master or from a file, so that it has run before. */
   readonly isReplayed: boolean;
 }
 

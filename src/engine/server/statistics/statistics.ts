@@ -31,7 +31,7 @@ export class SampledRate {
   }
 }
 
-/** As in Redis: a longer first word is no code. */
+/** As in Redis, a longer first word is not an error code. */
 const LONGEST_ERROR_CODE = 31;
 /** As in Valkey: beyond this number the new codes of scripts are counted together. */
 const MOST_ERROR_CODES = 128;
@@ -102,14 +102,14 @@ export class Statistics {
     return turnsPerSecond === 0 ? 0 : Math.round((this.turnTimeRate.mean * 1000) / turnsPerSecond);
   }
 
-  /** A connection has turned out to be hidden. Its first read had these bytes. */
+  /** Removes a connection from the counts, because it has turned out to be hidden. Its first read had these bytes. */
   takeBackConnection(inputBytes: number): void {
     this.totalConnectionsReceived = Math.max(0, this.totalConnectionsReceived - 1);
     this.totalReadsProcessed = Math.max(0, this.totalReadsProcessed - 1);
     this.totalNetInputBytes = Math.max(0, this.totalNetInputBytes - inputBytes);
   }
 
-  /** The count for INFO. It never falls, because a reader would take that for a restart. */
+  /** The connection count for INFO. It never decreases, because a reader would interpret that as a restart. */
   showConnectionsReceived(): number {
     return (this.shownConnections = Math.max(this.shownConnections, this.totalConnectionsReceived));
   }

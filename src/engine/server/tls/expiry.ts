@@ -2,7 +2,7 @@
 import type { CertificateDetails } from '../../../base/platform/tls.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-/** Long enough for a person to act. */
+/** The warning begins at most this long before the expiry, which is long enough for a person to act. */
 const LONGEST_NOTICE_MS = 14 * DAY_MS;
 /** Certificates that live for days are renewed by programs, usually when a third of their time is left. */
 const SHARE_OF_LIFETIME = 1 / 5;

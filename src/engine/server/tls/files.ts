@@ -5,7 +5,7 @@ import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { configuredFiles, type FileContents } from './settings.js';
 
-/** The names that OpenSSL looks for in a folder of certificates. */
+/** The names that OpenSSL looks for in a directory of certificates. */
 const HASHED_NAME = /^[0-9a-f]{8}\.[0-9]+$/;
 
 export interface TlsFiles {
@@ -26,7 +26,7 @@ export function findFiles(values: ConfigValues, disk: Disk): TlsFiles {
   return listAgain({ paths, authorityFiles: [], directory, directoryProblem: null }, disk);
 }
 
-/** The same files, with the present entries of `tls-ca-cert-dir`. */
+/** The same files, with the current entries of `tls-ca-cert-dir`. */
 export function listAgain(files: TlsFiles, disk: Disk): TlsFiles {
   const { directory } = files;
   if (directory === '') return files;

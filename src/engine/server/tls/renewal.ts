@@ -7,7 +7,7 @@ import type { CertificateUse, ServerTlsSettings, UsedCertificate } from './setti
 
 export interface RenewalRefusal {
   readonly reason: string;
-  /** When the answer may change without a change of the files; Infinity: never. */
+  /** When the decision may change without a change of the files; Infinity: never. */
   readonly retryMs: number;
 }
 
@@ -16,7 +16,7 @@ export interface Renewal {
   readonly next: ServerTlsSettings;
   /** The files that `next` was made from. */
   readonly files: TlsFiles;
-  /** The certificates that an operator has asked for by name. They are taken whatever their dates and signatures are, as in Redis. */
+  /** The certificates that an operator has explicitly requested. They are used whatever their dates and signatures are, as in Redis. */
   readonly ordered: readonly CertificateUse[];
   readonly nowMs: number;
 }
@@ -47,8 +47,8 @@ export function refusalToRenew(renewal: Renewal, checks: TlsChecks): RenewalRefu
 }
 
 /**
- * A peer needs the server's own certificate and those that lead to the authority. An invalid one of the latter is accepted when
- * the old chain has one too, because peers may know another way to the authority.
+ * A peer needs the server's own certificate and the intermediates that lead to the CA. An invalid intermediate is accepted when the old
+ * chain has one too, because peers may know another path to the CA.
  */
 function invalidInChain(
   before: InFile[],
@@ -59,7 +59,7 @@ function invalidInChain(
   return (before.every(isValid) ? after : after.slice(0, 1)).find((each) => !isValid(each));
 }
 
-/** Bundles often contain expired authorities. One of them matters if it replaces a valid one, or if no valid one is left. */
+/** Bundles often contain expired CAs. One of them matters if it replaces a valid one, or if no valid one is left. */
 function invalidAuthority(
   before: InFile[],
   after: InFile[],
@@ -72,7 +72,7 @@ function invalidAuthority(
   return after.find(({ details: { subject } }) => wereValid.has(subject) && !areValid.has(subject));
 }
 
-/** An authority of `tls-ca-cert-dir` may be deleted, but it must not get lost because its file is unreadable or damaged. */
+/** A CA in `tls-ca-cert-dir` may be deleted, but it must not get lost because its file is unreadable or corrupt. */
 function damagedAuthority({ current, next, files }: Renewal): string | null {
   const usesDirectory = current.certificates.some(
     ({ use, file }) => use === 'ca' && file.startsWith(`${files.directory}/`),

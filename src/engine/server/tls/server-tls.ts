@@ -55,7 +55,7 @@ const DIRECTIVES: readonly DirectiveName[] = [
   'tls-session-cache-timeout',
 ];
 
-/** CONFIG SET of one of these directives is an order to use the certificates in its files. */
+/** CONFIG SET of one of these directives is an explicit request to use the certificates in its files. */
 const FILE_DIRECTIVES: readonly (readonly [DirectiveName, CertificateUse])[] = [
   ['tls-cert-file', 'server'],
   ['tls-client-cert-file', 'client'],
@@ -89,11 +89,13 @@ export class ServerTls {
   /** The state of the files that was last read. */
   private versions = '';
   private isReading = false;
-  /** When refused files are tried again, because a certificate begins or ends then. */
+  /** When refused files are tried again, because a certificate becomes valid or expires then. */
   private retryMs = Infinity;
-  /** The last CONFIG SET has failed. The next call of the applier restores the former values, which is no order. */
+  /** Whether the last CONFIG SET has failed. The next call of the applier restores the former values, which is not an explicit request. */
   private isRestoring = false;
-  /** The problem of the last check. It is logged when it is still there at the next one: a key may follow its certificate. */
+  /**
+   * The error of the last check. It is logged only if it persists at the next check, because a key may be written after its certificate.
+   */
   private problem: string | null = null;
   /** When the log last warned about each certificate. */
   private readonly warnedMs = new Map<string, number>();
@@ -180,8 +182,8 @@ export class ServerTls {
   }
 
   /**
-   * Takes new settings into use, or returns why not.
-   * @param ordered the certificates that an operator has asked for
+   * Puts new settings into use, or returns why not.
+   * @param requested the certificates that an operator has explicitly requested
    */
   private use(
     files: TlsFiles,

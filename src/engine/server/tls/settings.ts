@@ -44,7 +44,7 @@ export interface ServerTlsSettings {
   readonly accepting: TlsServerSettings;
   /** For connections of cluster nodes, which always need a certificate. */
   readonly acceptingNodes: TlsServerSettings;
-  /** For connections that it opens to other servers. */
+  /** For connections that this server opens to other servers. */
   readonly connecting: TlsClientSettings;
   readonly certificates: readonly UsedCertificate[];
   readonly leftOut: readonly LeftOutFile[];
@@ -74,7 +74,7 @@ export function configuredFiles(values: ConfigValues): string[] {
 }
 
 /**
- * @param authorityFiles the files of `tls-ca-cert-dir`
+ * @param caFiles the files of `tls-ca-cert-dir`
  * @throws TlsConfigurationError
  */
 export function settingsFrom(
@@ -191,7 +191,7 @@ class SettingsReader {
     return settings;
   }
 
-  /** Redis's servers check the authority of another server, and not its name. */
+  /** Redis checks the CA of another server's certificate, but not its name. */
   private connecting(common: TlsSettings, ownIdentity: TlsIdentity): TlsClientSettings {
     const { values } = this;
     const certificateFile = textFromBytes(values['tls-client-cert-file']);

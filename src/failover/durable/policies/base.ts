@@ -20,12 +20,12 @@ export abstract class BasePolicy implements Policy {
   abstract watchMaster(step: Step): Campaign | null;
   abstract followWinner(step: Step, lost: Defeat): boolean;
 
-  /** The successor that others have chosen needs time to take over. */
+  /** The pause is long, because the successor that sentinels or the cluster have chosen needs time to take over. */
   retryMs(): number {
     return RETRY_MS + this.core.random.integer(RETRY_MS);
   }
 
-  /** Sentinels or the cluster replace an unable master. */
+  /** Never, because sentinels or the cluster replace a master that cannot acknowledge writes. */
   stepDownAtMs(_facts: ServerFacts, _unableSinceMs: number): number {
     return Infinity;
   }
@@ -38,7 +38,10 @@ export abstract class BasePolicy implements Policy {
     return new IncumbentCampaign(this.core, occasion === 'retry');
   }
 
-  /** A node of `vedette serve` that elects in its shard has had a group. Other servers without a vote would join a second one. */
+  /**
+   * A `vedette serve` node with shard elections has had a group before. It must not found a second one, which other servers without a vote
+   * would join.
+   */
   mayFoundGroup({ declaration, electsInShard }: ServerFacts): boolean {
     return declaration === undefined || !electsInShard;
   }
@@ -63,7 +66,10 @@ export abstract class BasePolicy implements Policy {
     return masterBehind(own, upstream);
   }
 
-  /** Only a replica can copy. A master keeps its role if the other server may still replace it. */
+  /**
+   * Follows the replica only if its priority is 0, because only a replica can catch up. Otherwise the master keeps its role, as that
+   * replica may still replace it.
+   */
   followLongerReplica({ actions }: Step, { address, answer }: AddressedAnswer): void {
     const reason = `The replica ${formatAddress(address)} has later writes, and must not take over. Following it.`;
     if (answer.priority === 0) actions.push({ do: 'follow', master: address, reason });
@@ -77,7 +83,7 @@ export abstract class BasePolicy implements Policy {
     if (this.#needsHints(facts)) this.core.member.noteAddressHint(address);
   }
 
-  /** A server with `durable-peers` knows every place at which a master can be. */
+  /** A server with `durable-peers` needs no hints, because it knows every address at which a master can be. */
   #needsHints({ peers }: ServerFacts): boolean {
     return this.core.leader === null && peers.length === 0;
   }

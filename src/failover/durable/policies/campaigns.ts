@@ -1,4 +1,4 @@
-/** The campaigns that all policies use: on an order, and of a master. */
+/** The campaigns that all policies use: that of a requested promotion, and that of a master. */
 import { answersFor, type GroupAnswer } from '../answer.js';
 import { defeat, type Defeat, type Outcome } from '../candidacy.js';
 import { savingDelayMs } from '../disk-pace.js';
@@ -13,7 +13,7 @@ const RETRIES = 5;
 
 export const MASTER_IN_CONTACT: SuccessionRefusal = { kind: 'master-in-contact' };
 
-/** The candidate asks for promises as soon as it can win. */
+/** The default campaign: the candidate requests votes as soon as it can win. */
 abstract class BaseCampaign implements Campaign {
   readonly retries: number = RETRIES;
 
@@ -23,8 +23,8 @@ abstract class BaseCampaign implements Campaign {
   ) {}
 
   /**
-   * The group has just elected a master whose term this replica has no record of. But one whose disk fails may be unable to claim
-   * its slots, and to step down.
+   * The candidate yields to a master that was just elected in a term of which it has no record. The exception is a master whose disk fails,
+   * which may be unable to claim its slots or to step down.
    */
   yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean {
     return (
@@ -51,7 +51,7 @@ abstract class BaseCampaign implements Campaign {
   }
 }
 
-/** An operator or a sentinel has chosen this server. */
+/** The campaign of a server that an operator or a sentinel has chosen. */
 export class OrderedCampaign extends BaseCampaign {
   override conclude(step: Step, outcome: Outcome): void {
     super.conclude(step, outcome);
@@ -60,24 +60,24 @@ export class OrderedCampaign extends BaseCampaign {
   }
 }
 
-/** This server is a master that does not know whether it leads. */
+/** The campaign of a master that does not know whether it still leads. */
 export class IncumbentCampaign extends BaseCampaign {
   override yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean {
     return master.cannotSave !== true && compareTerms(master.promised, own.promised) >= 0;
   }
 }
 
-/** Any successor will do, so this candidate yields to its rivals. */
+/** A campaign in which any successor will do, so the candidate yields to its rivals. */
 export class YieldingCampaign extends BaseCampaign {
   override readonly retries = 0;
 
   override objection({ nowMs }: Step, { poll, record, own, peers }: Tally): Objection {
-    // Promises that too few can save elect nobody, and would stop a master that may still take writes.
+    // A vote that too few voters can persist elects nobody, and would stop a master that may still accept writes.
     if (lacksWorkingDisks(record, [own, ...peers])) {
       if (!poll.isComplete) return 'wait';
       if (peers.some(({ isMaster }) => isMaster)) return defeat({ kind: 'too-few-disks' }, poll);
     }
-    // On slow disks the candidate that has this server's promise needs longer than the callers wait for it.
+    // On slow disks the candidate that this server has voted for needs longer than the usual wait, so keep deferring to it.
     const delayMs = savingDelayMs([own, ...peers]);
     if (delayMs > 0 && this.core.timer.awaitsCandidate(nowMs, delayMs))
       return defeat({ kind: 'outbid', by: own.promised, isMaster: false });

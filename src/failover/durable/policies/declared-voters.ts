@@ -1,17 +1,18 @@
 /**
- * The voters of a group or shard of `vedette serve`. The record has a list of names, and each name has one vote.
+ * The voters of a group or shard of `vedette serve`. The record has a list of member names, and each name has one vote. Each server
+ * declares its name and its desired membership (`wish`).
  *
- * 1. The list changes only by an agreed wish.
- * 2. A listed member keeps its vote until another server declares its name or has its file.
+ * 1. The list changes only to a desired membership that is agreed.
+ * 2. A listed member keeps its vote until another server declares its name or has its group file.
  * 3. A member that the list has dropped loses its vote when all listed members have theirs.
- * 4. A new member that the list lacks is an *applicant*. It votes while it runs, because the others must restart to get their new
- *    wish, and may have no majority meanwhile without it.
- * 5. An applicant takes the vote of a listed member that its wish lacks, for as long as that member is away. So a group survives a
- *    second failure during a replacement.
- * 6. A list from a layout awaits no restarts. So its applicants are leaving, and are dismissed when all listed members respond.
+ * 4. A new member that the list lacks is an *applicant*. It votes while it runs, because the others must restart to get their new desired
+ *    membership, and may have no majority meanwhile without it.
+ * 5. An applicant takes over the vote of a listed member that its desired membership lacks, for as long as that member is absent. So a
+ *    group survives a second failure during a replacement.
+ * 6. A list from a shard layout awaits no restarts. So its applicants are leaving, and are dismissed when all listed members respond.
  *
- * An applicant has no say in the list. Rule 5 needs a wish that is no shorter than the list and names only voters. Under rule 3 the
- * listed members must also respond, unless the dropped one is away; the record keeps its id, so that it does not apply again.
+ * An applicant has no say in the list. Rule 5 needs a desired membership that is no shorter than the list and names only voters. Under rule
+ * 3 the listed members must also respond, unless the dropped one is absent; the record keeps its id, so that it does not apply again.
  */
 import { majorityOf } from '../../vote-count.js';
 import type { Declaration, NameList } from '../declaration.js';
@@ -20,21 +21,26 @@ import type { MembershipFacts, Voters } from '../membership-change.js';
 import type { MemberId } from '../term.js';
 import { SHORT_ABSENCE_MS } from '../times.js';
 
-/** A dismissed member ends its server when it learns of that, so only the latest ones can still ask for a vote. */
+/** A dismissed member stops its server when it learns of its dismissal, so only the latest ones can still apply for a vote. */
 const KEPT_DISMISSED_IDS = 16;
 
-/** The master, or a replica or witness that responds. An outside replica has no declaration, and so is none. */
+/**
+ * A server that has declared its member name: the master, or a replica or witness that responds. An external replica has no declaration.
+ */
 export interface Declarant extends Declaration {
   readonly id: MemberId;
   readonly formerIds: readonly MemberId[];
 }
 
-/** A write and an election then both need about half of the voters. */
+/** The replica acknowledgements that a write needs, chosen so that a write and an election both need about half of the voters. */
 export function acknowledgementsOf(voterCount: number): number {
   return Math.max(1, Math.floor((voterCount - 1) / 2));
 }
 
-/** Null while the record has no list and cannot get one. A new list gets a record of its own, before any vote changes. */
+/**
+ * The next voters by the declared list; null while the record has no list and cannot get one. A new list gets a record of its own, before
+ * any vote changes.
+ */
 export function declaredVoters(
   record: GroupRecord,
   facts: MembershipFacts,
@@ -57,7 +63,7 @@ export function declaredVoters(
     (isListed(list, server) ||
       hasName(voters, server.name) ||
       (server.id !== witness?.id && !isDismissed(server)));
-  // The first server of a name gets its vote. A member that becomes the witness runs its server until the witness has it.
+  // The first server with a name gets that name's vote. A member that becomes the witness runs its server until the witness has the vote.
   const present = [
     self,
     ...(witness === null ? [] : [witness]),
@@ -87,7 +93,7 @@ export function declaredVoters(
   };
   const members = withoutReplaced(voters, present, list, declarants).filter((voter) => !isSpare(voter));
   const dismissed = list.version > 0 && hasAll(list, responding) ? applicants : relieved;
-  // A group that has lost voters, as by ACCEPT-LOSS, still owes each write the copies of its list.
+  // A group that has lost voters, as by ACCEPT-LOSS, still needs as many acknowledgements for each write as its list implies.
   const owed = Math.min(record.acknowledgements, acknowledgementsOf(list.names.length));
   return {
     acknowledgements: Math.max(acknowledgementsOf(members.length), owed),
@@ -110,7 +116,7 @@ function withoutReplaced(
 ): GroupMember[] {
   const presentIds = present.flatMap(({ id }) => [id, ...formerIdsOf(id, declarants)]);
   const others = voters.filter(({ id }) => !presentIds.includes(id));
-  // Two members may have swapped their folders. The first one to return must not take both votes.
+  // Two members may have swapped their data directories. The first one to return must not get both votes.
   const surplus = present.length + others.length - Math.min(voters.length, list.names.length);
   const replaced = others.filter(({ name }) => hasName(present, name)).filter((_, index) => index < surplus);
   return [...present, ...others.filter((voter) => !replaced.includes(voter))];
@@ -130,7 +136,10 @@ function nextList(
   return dismissing({ dismissed: list?.dismissed ?? [], ...wish }, dropped);
 }
 
-/** A wish is agreed if all its own members have it, or else most listed voters. A layout was agreed before it got its version. */
+/**
+ * A desired membership is agreed if all members that it names declare it, or else most listed voters. A shard layout was agreed before it
+ * got its version.
+ */
 function agreedWish(
   list: VoterList | undefined,
   listed: readonly GroupMember[],

@@ -1,6 +1,6 @@
 /**
- * Sentinels or people direct the servers. A replica takes over by itself only where they have chosen a server that cannot win, or
- * would do so after restarts.
+ * The policy of a group whose failovers are directed by sentinels or operators. A replica takes over by itself only if they have chosen a
+ * server that cannot win, or would do so after restarts.
  */
 import { addressesOf, isSameAddress } from '../addresses.js';
 import { answersFor, type GroupAnswer } from '../answer.js';
@@ -45,7 +45,7 @@ export class PassedOverCampaign extends UnorderedCampaign {
     poll.awaitFirstAnswer();
   }
 
-  /** A replica that only asks must not begin to copy from another one. */
+  /** A replica that only polls must not start to catch up from another one. */
   override concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat {
     return defeat(why.kind === 'behind' && !this.isNeeded(step, tally) ? MASTER_IN_CONTACT : why, tally.poll);
   }
@@ -56,7 +56,7 @@ export class PassedOverCampaign extends UnorderedCampaign {
 
   protected needsMaster(_step: Step, answers: Answers): boolean {
     const { record, own, peers, wiped } = answers;
-    // Sentinels that have sent all others here take this server for the master, so they never order it to become one.
+    // Sentinels that have pointed all others at this server consider it the master, so they never promote it.
     const isTakenForMaster =
       wiped.includes(record.master) && peers.length > 0 && peers.every(({ masterId }) => masterId === own.id);
     return (
@@ -71,14 +71,17 @@ export class PassedOverCampaign extends UnorderedCampaign {
   }
 }
 
-/** Others judge a master's silence, so a replica is without a master only if it has had none since its start. */
+/**
+ * Sentinels or operators decide whether a silent master has failed, so a replica considers itself without a master only if it has had none
+ * since its start.
+ */
 function isWithoutMaster({ timer }: Core, { nowMs, facts }: Moment): boolean {
   return !timer.awaitsCandidate(nowMs) && (facts.master === null || timer.contactAtMs === -Infinity);
 }
 
 /**
- * Whether a group that sentinels or people direct would stay without a master: they have chosen a server that cannot win, or have
- * none to choose. They may not know this server, or take it for the old master. Stock sentinels cannot learn that, so the servers must.
+ * Whether a group that sentinels or operators direct would stay without a master: they have chosen a server that cannot win, or have none
+ * to choose. They may not know this server, or mistake it for the old master. Stock sentinels cannot learn that, so the servers must.
  * @param isVacant the recorded master is gone, or is this replica
  */
 function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isVacant: boolean): boolean {
@@ -94,15 +97,15 @@ function isPassedOver(own: GroupAnswer, peers: readonly GroupAnswer[], isVacant:
   return peers.some(isWrongChoice) || (isVacant && lacksChoice(own, peers));
 }
 
-/** Sentinels choose no server that has just restarted, and none that has come in the place of a lost master. */
+/** Sentinels choose no server that has just restarted, and none that has replaced a lost master. */
 function lacksChoice(own: GroupAnswer, peers: readonly GroupAnswer[]): boolean {
   const isBack = ({ isRestored }: GroupAnswer): boolean => isRestored === true;
   return isBack(own) || (peers.some(isBack) && peers.every((peer) => isBack(peer) || peer.record === null));
 }
 
 /**
- * A replica keeps the master that it was given, unless it has missed a change. Replicas in a circle find the
- * master only so, and without sentinels also those that were away during a hand-over.
+ * A replica keeps its configured master, unless it has missed a change of master. This is the only way for replicas that follow each other
+ * in a cycle to find the master, and, without sentinels, for those that were down during a switchover.
  */
 function followMissedMaster(
   step: Step,
@@ -119,8 +122,8 @@ function followMissedMaster(
 }
 
 /**
- * Whether another member leads than the one that this member takes for its master. A former master that is gone cannot
- * tell it so. The configured address may be an alias, and then stands for the master of the record.
+ * Whether the leader is another member than the one that this replica considers its master. A former master that is gone cannot report
+ * that. The configured address may be an alias, and then stands for the master of the record.
  */
 function hasMissedNewMaster(own: GroupAnswer, configured: MemberAddress, leading: AddressedAnswer): boolean {
   const { record } = own;

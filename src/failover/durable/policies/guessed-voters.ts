@@ -1,6 +1,7 @@
 /**
- * The voters of a group whose record has no list, as one of single programs. Each replica that connects gets a vote. An absent
- * voter raises the number of answers that a candidate needs, so the master guesses from addresses and times whether it is gone.
+ * The voters of a group whose record has no list, such as one of manually configured servers. Each replica that connects gets a vote. An
+ * absent voter raises the number of votes that a candidate needs, so the master guesses from addresses and absence times whether it is
+ * gone.
  */
 import { areAskedAlike, countSameAddresses, hasAddress, isSameLocation } from '../addresses.js';
 import { hasMember, type GroupMember, type Membership } from '../group-record.js';
@@ -12,7 +13,7 @@ import { LONG_ABSENCE_MS, SHORT_ABSENCE_MS } from '../times.js';
 export interface PeerHints {
   /** How many voters the master's settings have; Infinity without them. */
   readonly listedCount: number;
-  /** The voters that these settings lack. */
+  /** The voters that the master's settings do not list. */
   readonly unlisted: readonly MemberId[];
   /** The voters in the settings of the master and of all its replicas. */
   readonly wanted: readonly MemberId[];
@@ -53,7 +54,7 @@ export function guessedVoters(before: Membership, facts: MembershipFacts, hints 
 }
 
 /**
- * The first one is most likely gone. A retired id whose successor gets a vote must not be the one that stays, because a later
+ * The absent voters, those most likely gone first. A retired id whose successor gets a vote must not be the one that stays, because a later
  * master can learn only from a newcomer at its address that the id is retired.
  */
 function absentInOrder(

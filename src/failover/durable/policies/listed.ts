@@ -1,6 +1,7 @@
 /**
- * The servers elect by themselves (`durable-election-timeout`), as those of a list of `vedette serve` do. They replace a master that
- * is silent for that time, whose whole machine is silent, or whose port refuses connections, and all of them follow the leader with the greatest term.
+ * The policy of servers that elect a master by themselves (`durable-election-timeout`), as under `vedette serve`. They replace a master
+ * that is silent for that time, whose machine is silent, or whose port refuses connections, and all of them follow the leader with the
+ * greatest term.
  */
 import { nextQuestionMs } from '../../early-suspicion.js';
 import { isSameAddress } from '../addresses.js';
@@ -28,7 +29,7 @@ export class ListedPolicy extends BasePolicy {
     return QUICK_POLL_MS;
   }
 
-  /** Replicas that still hear an unable master would not replace it. */
+  /** The master steps down after the election timeout, because replicas that still hear from it would not replace it. */
   override stepDownAtMs({ electionTimeoutMs }: ServerFacts, unableSinceMs: number): number {
     return unableSinceMs + electionTimeoutMs;
   }
@@ -51,21 +52,21 @@ export class ListedPolicy extends BasePolicy {
     return nowMs >= timer.pollAtMs ? new TimerCampaign(this.core, this) : null;
   }
 
-  /** The master has just been found gone. The other voters are about to notice that. */
+  /** Whether the master was found dead only just now, so that the other voters are about to notice it too. */
   isUrgent(nowMs: number): boolean {
     return nowMs - (this.#goneSinceMs ?? -Infinity) < QUICK_POLL_MS;
   }
 
-  /** A poll of this replica has ended without a victory. */
+  /** A poll of this replica has ended without an election win. */
   notePoll({ nowMs, facts }: Step, why: SuccessionRefusal): void {
     const { timer } = this.core;
     if (facts.isLinkUp) this.#repeatAtMs = nowMs + SKEW_MS;
-    // A voter may have answered just before it lost the master too.
+    // Poll again soon, because a voter may have responded just before it lost the master too.
     if (why.kind === 'master-in-contact' && this.isUrgent(nowMs) && !timer.awaitsCandidate(nowMs))
       timer.pollAtMs = this.#repeatAtMs = nextQuestionMs(this.#goneSinceMs ?? nowMs, nowMs);
   }
 
-  /** A restarted or defeated master asks like any other server, and its clients do not wait for that. */
+  /** A restarted master, or one that has lost an election, polls like any other server, and its clients do not wait for that. */
   override campaignOfMaster(occasion: MasterOccasion): Campaign {
     return occasion === 'doubt' ? super.campaignOfMaster(occasion) : new TimerCampaign(this.core, this);
   }
@@ -96,17 +97,20 @@ export class ListedPolicy extends BasePolicy {
     this.core.timer.pollAtMs = nowMs;
   }
 
-  /** The timer asks no more, so nothing else would end the last refusal. */
+  /** Clears the last refusal, which nothing else would do because the timer polls no more. */
   onSynchronised(): void {
     this.core.refusal = null;
   }
 
-  /** The replicas must not take a silent master for a working one. */
+  /** Disconnects the replicas, so that they do not mistake a deposed master for a working one. */
   onLeaderDeposed({ facts, actions }: Step): void {
     if (facts.mayAppend) for (const { link } of facts.replicas) actions.push({ do: 'disconnect', link });
   }
 
-  /** @param seenHost where the master has answered or asked from. It does not know its own host before a replica has come. */
+  /**
+   * @param seenHost the host from which the master has responded or polled. A master does not know its own host before a replica has
+   * connected.
+   */
   #followLeader(step: Step, record: GroupRecord, seenHost: string): void {
     const { core } = this;
     const own = core.answer(step);
@@ -117,7 +121,7 @@ export class ListedPolicy extends BasePolicy {
     const recorded = allMembers(record).find(({ id }) => id === record.master);
     const master = recorded?.host === '' ? { ...recorded, host: seenHost } : recorded;
     if (!isOwnGroup || master === undefined || master.host === '') return;
-    // After a promise to a candidate that has failed, this server's visit makes the master take a later term.
+    // If this server has voted for a candidate that failed, its connection makes the master start a later term.
     if (compareTerms(record.term, awaitsWinner ? own.promised : (own.record?.term ?? NO_TERM)) < 0) return;
     if (isLinkUp && own.masterId === master.id && masterSilentMs < electionTimeoutMs) return;
     if (followed === null || !isSameAddress(master, followed)) follow(step, master);
@@ -176,7 +180,7 @@ class TimerCampaign extends UnorderedCampaign {
   }
 }
 
-/** The master is lost before the timeout. */
+/** Whether the master is known to be dead before the timeout: its port refuses connections, or its machine is silent. */
 function isGone(moment: Moment): boolean {
   return moment.facts.isMasterRefusing || isMachineSilent(moment);
 }

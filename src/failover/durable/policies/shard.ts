@@ -1,4 +1,7 @@
-/** The servers of a shard without `cluster-shard-elections`. The cluster says when they campaign and whom they follow, because a master needs its votes for the slots. */
+/**
+ * The policy of the servers of a shard without `cluster-shard-elections`. The cluster decides when they campaign and whom they follow,
+ * because a master needs the cluster's votes for its slots.
+ */
 import { defeat, type Defeat } from '../candidacy.js';
 import type { GroupRecord } from '../group-record.js';
 import type { Campaign, Objection, Tally } from '../policy.js';
@@ -60,7 +63,7 @@ class FailedMasterCampaign extends YieldingCampaign {
   }
 }
 
-/** Only this replica says that the master is gone. Enough other members must say so too. */
+/** The campaign of a replica that alone says that the master is gone. Enough other members must say so too. */
 class LostMasterCampaign extends FailedMasterCampaign {
   override concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat {
     if (why.kind === 'behind' && !isAgreed(step, tally, tally.search.record))

@@ -1,4 +1,7 @@
-/** A server without a working master asks the others by itself. The best placed one campaigns if the group needs a master. */
+/**
+ * A campaign that nobody requested: a server without a working master polls the others by itself, and the best-ranked one stands for
+ * election if the group needs a master.
+ */
 import { answersFor, type GroupAnswer } from '../answer.js';
 import { defeat, type Defeat, type Outcome } from '../candidacy.js';
 import { compareHistories } from '../history.js';
@@ -19,7 +22,7 @@ export abstract class UnorderedCampaign extends YieldingCampaign {
   /** Whether this server knows of no working master and of no candidate. */
   protected abstract isWithoutMaster(moment: Moment): boolean;
 
-  /** Whether the group has no master, and gets none unless its servers elect one without an order. */
+  /** Whether the group has no master, and gets none unless its servers elect one by themselves. */
   protected abstract needsMaster(step: Step, answers: Answers): boolean;
 
   /** The group does not need this replica as its master now. */
@@ -52,15 +55,15 @@ export abstract class UnorderedCampaign extends YieldingCampaign {
     return !poll.isComplete;
   }
 
-  /** As {@link needsMaster}, with this server's own view of the master. */
+  /** As {@link needsMaster}, with this server's local view of the master. */
   isNeeded(step: Step, answers: Answers): boolean {
     const own = { ...answers.own, hasLostMaster: this.isWithoutMaster(step) };
     return this.needsMaster(step, { ...answers, own });
   }
 
   /**
-   * A master that has stepped down may reach voters that cannot reach it, and has the longest history. So it would win again and again.
-   * Returns a server that can win without it.
+   * For a master that has stepped down: a server that can win without it. Such a master has the longest history, and may reach voters that
+   * cannot reach it, so it would otherwise win again and again.
    */
   successorAfterStepDown(step: Step, peers: readonly GroupAnswer[]): GroupAnswer | undefined {
     if (this.core.answer(step).isUnable !== true) return undefined;
@@ -76,7 +79,7 @@ export abstract class UnorderedCampaign extends YieldingCampaign {
   #reasonToStandBack(step: Step, { own, peers }: Tally): SuccessionRefusal | null {
     const { nowMs, facts } = step;
     const { timer } = this.core;
-    // The answers are outdated if this server has got a link to a master while it waited for the last of them.
+    // The responses are outdated if this server has got a link to a master while it waited for the last of them.
     const isFollowing = facts.isLinkUp && !this.isWithoutMaster(step);
     if (isFollowing || facts.priority === 0 || timer.awaitsCandidate(nowMs)) return MASTER_IN_CONTACT;
     const better =
@@ -105,12 +108,15 @@ function isEligible({ record, isWitness, priority, cannotSave, isUnable }: Group
   return record !== null && isWitness !== true && priority !== 0 && cannotSave !== true && isUnable !== true;
 }
 
-/** Even a longer history is no reason to elect this replica, because a rival can copy the last writes from it (catch-up.ts). */
+/**
+ * A replica that has failed a consistency check is not preferred even with a longer history, because a rival can fetch the last writes from
+ * it (catch-up.ts).
+ */
 function isOnlySource({ isOutvoted, isIncumbent }: GroupAnswer): boolean {
   return isOutvoted === true && isIncumbent !== true;
 }
 
-/** Positive if `a` is better placed. Clients look for the master where it was, so that server comes first among equals. */
+/** Positive if `a` is the better candidate. Clients look for the master where it was, so that server comes first among equals. */
 function comparePlaces(a: GroupAnswer, b: GroupAnswer): number {
   return (
     Number(isOnlySource(b)) - Number(isOnlySource(a)) ||

@@ -33,7 +33,7 @@ export const VOTER_POLICY: VoterPolicy = {
   displacedBy({ record, voters }: Victory): GroupMember | undefined {
     const { list, members, acknowledgements, witnesses } = record;
     if (list !== undefined || members.length <= 2 * acknowledgements) return undefined;
-    // A voter that was only late joins again.
+    // The winner displaces a voter that did not vote. If that voter was only late, it joins again.
     return members.find(({ id }) => !voters.includes(id) && !witnesses.includes(id));
   },
 };

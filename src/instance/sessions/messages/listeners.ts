@@ -1,8 +1,9 @@
 /**
- * The subscribers of proxies at a master: tells them their places in the backlog of messages, and replays the messages after a place.
+ * The subscribers that are connected to a master through proxies: notifies them of their positions in the message backlog, and replays the
+ * messages after a position.
  *
- * A place does not come with each message. The proxy counts the messages since the last place, and a replay leaves out that many. The
- * count holds for one set of subscriptions, so a place precedes each change of them.
+ * Not every message comes with a position. The proxy counts the messages since the last position, and a replay skips that many. The count
+ * is valid for one set of subscriptions, so a position precedes each change of them.
  */
 import type { Client } from '../../../engine/server/clients/client.js';
 import { writeMessage, type Message } from '../../../engine/server/clients/message.js';
@@ -12,7 +13,7 @@ import { matchingPatterns } from '../../../engine/server/pubsub.js';
 import type { Server } from '../../../engine/server/server.js';
 import type { KeptMessage, MessageBacklog } from './message-backlog.js';
 
-/** A replay reads all messages after its place, so places are renewed after this time at the latest. */
+/** Subscribers get a new position at least this often, because a replay reads all messages after its position. */
 const PLACE_INTERVAL_MS = 1000;
 const PLACE = /^(\w{1,64}):(\d{1,16})$/;
 
@@ -34,9 +35,10 @@ export class Listeners {
     return this.clients.has(client) && client.subscriptions !== null;
   }
 
-  /** The subscriptions of a listener are about to change. */
+  /** Registers a subscriber and sends its position, just before its subscriptions change. */
   add(client: Client, backlog: MessageBacklog | null): void {
-    // A notice would be inside the reply to EXEC. The proxy only passes bytes on after such a transaction.
+    // A subscription inside a transaction gets no notices, because they would land inside the reply to EXEC. After such a transaction the
+    // proxy only relays bytes.
     if (this.server.dispatcher.deniesBlocking) client.listener = null;
     this.clients.add(client);
     tell(client, placeIn(backlog));
@@ -59,7 +61,10 @@ export class Listeners {
     }
   }
 
-  /** The messages of a suspended script are not in the stream yet, so a failover would take them back. */
+  /**
+   * Holds the subscribers' output while a script is suspended, because its messages are not in the replication stream yet, and a failover
+   * would undo them.
+   */
   holdUntilUnitEnds(): void {
     const { suspension, propagation } = this.server;
     if (this.isHolding || !suspension.isActive || propagation.isEmpty) return;
@@ -71,7 +76,7 @@ export class Listeners {
     });
   }
 
-  /** The role has changed. The proxies get the further messages from the next master, if the shard has one. */
+  /** Disconnects the subscribers after a role change. The proxies get further messages from the next master, if the shard has one. */
   closeAll(): void {
     for (const client of this.clients) {
       if (client.listener === null || client.subscriptions === null) continue;
@@ -84,8 +89,8 @@ export class Listeners {
   }
 
   /**
-   * Gives a paused listener the messages after a place, and then the new ones. Returns the reason if some may be missing.
-   * @param passed so many of them have reached the proxy
+   * Sends a paused subscriber the messages after a position, and resumes its delivery. Returns the reason if some messages may be missing.
+   * @param deliveredCount this many of those messages have already reached the proxy
    */
   replay(client: Client, backlog: MessageBacklog | null, place: string, passed: number): string | null {
     const match = PLACE.exec(place);
@@ -114,7 +119,7 @@ export class Listeners {
     };
     client.listener.isPaused = false;
     for (const span of spans) {
-      // The count must not go on over the messages of two masters.
+      // Sends a new position for each master, because the proxy's count must not span the messages of two masters.
       if (span !== spans[0]) tell(client, `${span.id}:${span.start}`);
       if (backlog?.read(span, take) === true && skipped === passed) continue;
       client.listener.isPaused = true;
@@ -125,7 +130,7 @@ export class Listeners {
   }
 }
 
-/** Empty if no messages are kept. */
+/** The backlog's current position as `id:offset`; empty if no messages are kept. */
 function placeIn(backlog: MessageBacklog | null): string {
   return backlog === null ? '' : `${backlog.id}:${backlog.end}`;
 }

@@ -1,9 +1,8 @@
 /**
- * The recent messages of one history, as the commands that have carried them in the replication stream. A position counts their
+ * The recent pub/sub messages of one history, stored as the commands that carried them in the replication stream. A position counts their
  * bytes, so it is the same on each server that has applied that stream.
  *
- * Each master adds its messages under an id of its own. So a place, which is an id and a position, never names the messages of two
- * histories.
+ * Each master adds its messages under its own id. So an id together with a position never refers to the messages of two histories.
  */
 import { Backlog } from '../../../replication/backlog.js';
 import { MESSAGE_RECORD_PREFIX } from '../../../replication/stream-records.js';
@@ -29,8 +28,8 @@ export interface Span {
 const MOST_MASTERS = 16;
 
 /**
- * A message that is no command of the stream travels as the record `message <p or s><rank> <length of the channel> <channel><text>`.
- * This is the part before the text.
+ * A message that is not a command of the replication stream travels as the record
+ * `message <p or s><rank> <length of the channel> <channel><text>`. This returns the part before the text.
  */
 export function messageRecordHead(isSharded: boolean, rank: string, channel: string): string {
   return `${MESSAGE_RECORD_PREFIX}${isSharded ? 's' : 'p'}${rank} ${channel.length} ${channel}`;
@@ -62,7 +61,7 @@ export class MessageBacklog {
     this.bytes.resize(sizeBytes);
   }
 
-  /** The following messages are those of another master. */
+  /** Starts the messages of another master, under that master's id. */
   continueUnder(id: string): void {
     if (this.masters.push({ id, start: this.end }) > MOST_MASTERS) this.masters.shift();
   }
@@ -71,7 +70,7 @@ export class MessageBacklog {
     this.bytes.append(command, start, end);
   }
 
-  /** The spans after a place; a text with the reason if this backlog does not have all of them. */
+  /** The spans after a master's id and position; a text with the reason if this backlog does not have all of them. */
   spansAfter(id: string, position: number): Span[] | string {
     const { masters } = this;
     const spans = masters.map((master, at) => ({ ...master, end: masters.at(at + 1)?.start ?? this.end }));

@@ -1,11 +1,13 @@
 /**
- * Keeps the same backlog of messages on all servers of a durable group, while a proxy has subscribers.
+ * Maintains the same pub/sub message backlog on all servers of a durable group, while any proxy has subscribers.
  *
- * Each kept message is in the replication stream, in the unit of its command. Output waits for the replicas, so no listener gets a
- * message that the next master lacks. A group's PUBLISH is in the stream anyway. Keyspace events and the messages of a cluster are
- * added as records, which only fill the backlog: a replica's own events differ from its master's, and a node gets messages by the bus.
+ * Each stored message is in the replication stream, in the execution unit of its command. Output waits for the replicas, so no subscriber
+ * gets a message that the next master lacks. A group's PUBLISH is in the stream anyway. Keyspace events and a cluster's messages are added
+ * as records that only fill the backlog, because a replica's own events differ from its master's, and a node gets messages over the cluster
+ * bus.
  *
- * The record `message backlog <id> <former id> <position>` tells the replicas where the master is, and `message backlog` ends it.
+ * The record `message backlog <id> <former id> <position>` gives the replicas the master's position, and `message backlog` alone ends the
+ * backlog.
  */
 import type { Backlog } from '../../../replication/backlog.js';
 import { MESSAGE_BACKLOG_RECORD } from '../../../replication/stream-records.js';
@@ -23,7 +25,7 @@ import { writeRecord } from '../records.js';
 import { Listeners, tellRank } from './listeners.js';
 import { MessageBacklog, messageRecordHead } from './message-backlog.js';
 
-/** An id begins with so many characters of its master's replication id, and ends with random ones. */
+/** A backlog id begins with this many characters of its master's replication id, and ends with random ones. */
 const REPLID_CHARACTERS = 12;
 
 export class MessageKeeper implements KeptMessages {
@@ -31,13 +33,16 @@ export class MessageKeeper implements KeptMessages {
   rank = '';
   readonly listeners: Listeners;
   private current: MessageBacklog | null = null;
-  /** The replication id under which this master has begun its own messages. */
+  /** The replication id under which this master started its part of the backlog. */
   private replid = '';
-  /** The id that the replicas have, if this master continues it. */
+  /** The backlog id that the replicas have, if this master continues that backlog. */
   private formerId = '-';
-  /** The replicas that have been told the state of the backlog. */
+  /** The replicas that have been sent the state of the backlog. */
   private toldReplicas: Replication['replicas']['list'] | null = null;
-  /** The stream that has brought the messages. A copy of all data replaces it, and leaves a gap in them. */
+  /**
+   * The replication backlog through which the messages have arrived. A full resynchronization replaces it, and leaves a gap in the
+   * messages.
+   */
   private stream: Backlog | null = null;
   private onlineReplicas = 0;
   private neededAtMs = 0;
@@ -65,7 +70,8 @@ export class MessageKeeper implements KeptMessages {
 
   keepPublished(client: Client, request: Request, isSharded: boolean): boolean {
     const { cluster, propagation, role, buffers } = this.server;
-    // Sentinels publish during a hand-over too, when the stream must not grow.
+    // Sentinels' hello messages are not stored, because sentinels also publish during a switchover, when the replication stream must not
+    // grow.
     if (request.is(1, HELLO_CHANNEL) || (role === 'replica' && client.kind !== 'master')) return false;
     if (role === 'master') {
       if (cluster !== null || propagation.audience === 'log' || propagation.audience === 'nobody')
@@ -93,7 +99,7 @@ export class MessageKeeper implements KeptMessages {
     return this.listeners.replay(client, this.ownBacklog(), place, passed);
   }
 
-  /** A successor keeps messages until the subscribers of its former master have had the time to come. */
+  /** A new master keeps storing messages until the subscribers of the former master have had time to reconnect. */
   roleChanged(): void {
     this.neededAtMs = this.server.steadyNowMs;
     this.listeners.closeAll();
@@ -112,7 +118,7 @@ export class MessageKeeper implements KeptMessages {
     this.isOn = backlog !== null;
   }
 
-  /** Null on a replica. After a promotion the backlog gets an id of this master. */
+  /** The backlog of this master; null on a replica. After a promotion the backlog gets a new id. */
   private ownBacklog(): MessageBacklog | null {
     const { current } = this;
     if (current === null || this.server.role !== 'master') return null;
@@ -141,7 +147,7 @@ export class MessageKeeper implements KeptMessages {
     if (channel.length + payload.length <= this.sizeBytes) {
       this.propagate(messageRecordHead(isSharded, this.rank, channel), payload, this.current);
     } else {
-      // No earlier place is of use after a message that the backlog cannot hold.
+      // Starts a new backlog, because no earlier position can be replayed across a message that is too large to store.
       this.begin(null);
       this.announce();
     }
@@ -156,7 +162,7 @@ export class MessageKeeper implements KeptMessages {
     return key === null ? '' : cluster.rankOf(key);
   }
 
-  /** Returns true if replicas needed the state of the backlog: it is new, or one of them may have just started. */
+  /** Sends the state of the backlog to the replicas if it is new, or if one of them may have just started. Returns whether it has. */
   private announce(): boolean {
     const backlog = this.ownBacklog();
     const { list } = this.replication.replicas;
@@ -167,7 +173,7 @@ export class MessageKeeper implements KeptMessages {
     return true;
   }
 
-  /** @param backlog gets the record too */
+  /** @param backlog if given, the record is appended to it too */
   private propagate(head: string, rest: Payload = '', backlog: MessageBacklog | null = null): void {
     const { buffer, length } = writeRecord(this.writer, head, rest);
     this.server.propagation.addForReplicas(buffer, length);
@@ -193,7 +199,8 @@ export class MessageKeeper implements KeptMessages {
     if (!this.isOn) return;
     const { dispatcher, pause, propagation } = this.server;
     if (dispatcher.isExecuting) return this.listeners.holdUntilUnitEnds();
-    // The stream of a replica that copies all data begins only with its snapshot, and that from the disk has no messages.
+    // Counts only online replicas that do not read from disk, because a full resynchronization's stream begins only with its snapshot, and
+    // the stream from the disk has no messages.
     let onlineReplicas = 0;
     for (const { isOnline, readsDisk } of this.replication.replicas.list)
       if (isOnline && !readsDisk) onlineReplicas++;
@@ -201,13 +208,13 @@ export class MessageKeeper implements KeptMessages {
     this.onlineReplicas = onlineReplicas;
     if (pause.isActive || !this.announce()) return;
     propagation.endUnit(true);
-    // A new replica has no earlier messages.
+    // Sends the subscribers a new position, because a new replica has no earlier messages.
     this.listeners.tellAll(this.current);
   }
 
   private tick(): void {
     const { server, listeners } = this;
-    // During a pause a replica may be taking over, and must reach the end of the stream.
+    // Nothing is propagated during a pause, because a replica may be taking over, and must reach the end of the replication stream.
     if ((!this.isOn && listeners.isEmpty) || server.role !== 'master' || server.pause.isActive) return;
     if (!listeners.isEmpty) this.neededAtMs = server.steadyNowMs;
     const isNeeded =

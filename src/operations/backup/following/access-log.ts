@@ -1,4 +1,4 @@
-/** Reads the users and settings of a group when they have changed, and knows the state of each checkpoint. */
+/** Reads a group's users and settings when they have changed, and knows which version belongs to each checkpoint. */
 import { hasCode } from '../errors.js';
 import { encodeAccess } from '../format/access.js';
 import { encodeDocument } from '../format/documents.js';
@@ -22,7 +22,7 @@ export class AccessLog {
     private readonly queue: SegmentQueue,
   ) {}
 
-  /** A failure must not cost moments of the data. The last state counts until the next look. */
+  /** Checks for changes. A failure must not cost restore points, so the last version stays valid until the next poll. */
   async look(masters: readonly ServerState[]): Promise<void> {
     const { notes } = this.context;
     const member = masters.find(accessRevisionOf);
@@ -38,7 +38,10 @@ export class AccessLog {
     }
   }
 
-  /** @param checkpoints none is older than those of the call before */
+  /**
+   * Adds to each checkpoint the id of its users and settings.
+   * @param checkpoints none is older than those of the previous call
+   */
   named(checkpoints: readonly Checkpoint[]): Checkpoint[] {
     return checkpoints.map((checkpoint) => {
       const at = this.states.findLastIndex(({ sinceMs }) => sinceMs <= checkpoint.atMs);

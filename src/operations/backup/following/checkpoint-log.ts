@@ -3,14 +3,14 @@ import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import type { Checkpoint, ShardState } from '../format/types.js';
 import type { SilentShards } from './silent-shards.js';
 
-/** After a longer time without a checkpoint the times of the writes are not known well enough. */
+/** The maximum gap between two checkpoints of one period. After a longer one the times of the writes are too uncertain. */
 export const LONGEST_STEP_MS = 3000;
 const MOST_WAITING = 2400;
 
 export interface Coverage {
   readonly firstOffset: number | null;
   readonly scanner: { readonly offset: number } | null;
-  /** A stored snapshot leads to the stream. */
+  /** Whether a stored snapshot precedes the stream, so that it can be restored. */
   readonly hasBase: boolean;
 }
 
@@ -40,7 +40,7 @@ export class CheckpointLog {
     return this.waiting.length > 0;
   }
 
-  /** Returns false for the state of a replica that stands in for its master, and is behind what the master has told. */
+  /** Records the masters' states. Returns false for a replica that stands in for its master, and is behind the master's last report. */
   observe(
     atMs: number,
     shards: readonly ShardState[],
@@ -79,7 +79,7 @@ export class CheckpointLog {
     const { taken, settled } = this;
     this.settled = [];
     this.taken = settled.at(-1) ?? taken;
-    // An identity is large, and those between the ends of a period add nothing.
+    // Identities are large, so drop those between the two ends of a period, which add nothing.
     const own = settled.map((checkpoint, at) => {
       const isInner = [settled[at - 1] ?? taken, settled[at + 1]].every(
         (other) => other?.period === checkpoint.period,
@@ -105,7 +105,8 @@ export class CheckpointLog {
       String(silent?.slots) === String(last.checkpoint.silent?.slots) &&
       streams.length === last.streams.length &&
       streams.every((stream, at) => stream === last.streams[at]);
-    // A shard has got its first slots or has lost its last ones, or a branch has begun. As in any move, a checkpoint counts until the next one.
+    // A shard has gained its first slots or lost its last ones, or a dataset branch has started. As in any move, a checkpoint stays valid
+    // until the next one.
     if (isClose && !goesOn && last.streams.every((stream) => live.has(stream)))
       this.settled.push({ ...last.checkpoint, atMs, shards: reached(last.checkpoint, shards) });
     const period = goesOn ? last.checkpoint.period : `${this.writer}-${++this.periods}`;

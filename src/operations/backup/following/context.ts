@@ -2,14 +2,14 @@ import type { Claimant } from '../ownership.js';
 import type { Notes } from './notes.js';
 
 export interface FollowerSettings {
-  /** Every restorable moment of this last time stays restorable. */
+  /** The retention period: every restore point within it stays restorable. */
   readonly keepMs: number;
   readonly snapshotIntervalMs: number;
   /** The stream stops while more than this waits for the storage. */
   readonly bufferBytes: number;
 }
 
-/** The things that all parts of a follower share. */
+/** The objects that all components of a follower share. */
 export interface FollowerContext extends FollowerSettings, Claimant {
   readonly archive: string;
   readonly notes: Notes;

@@ -15,7 +15,10 @@ export interface LossDeletion {
   readonly isGone: boolean;
 }
 
-/** @param lastMs the last restore point of the lost data @throws BackupError */
+/**
+ * @param lastMs the last restore point of the lost data
+ * @throws BackupError
+ */
 export async function deleteLost(place: Place, lastMs: number, nowMs: number): Promise<LossDeletion> {
   const loss = lossesOf(await readCatalog(place)).find((each) => each.lastMs === lastMs);
   if (loss === undefined)

@@ -1,8 +1,8 @@
 /**
- * Keeps an archive current for as long as it runs.
+ * The follower is the continuous backup: it keeps an archive current for as long as it runs.
  *
- * Two followers may write to one place without harm, because their objects have different names. They need no lock. The
- * younger one stands by while the segments of the older one appear, and takes over when they stop.
+ * Two followers may write to one location without a lock, because their objects have different names. The younger one stands by while
+ * segments of the older one keep appearing, and takes over when they stop.
  */
 import { delay } from '../../../base/platform/delay.js';
 import { BackupError } from '../errors.js';
@@ -22,12 +22,15 @@ import { Recorder } from './recorder.js';
 import { deleteExpired, removeUnfinished, versionsWarning, withdraw, writeIndexes } from './upkeep.js';
 
 const LOOK_INTERVAL_MS = 2000;
-/** A recorder looks for an older one often at first, and then seldom, because S3 charges for each listing. */
+/** A recorder polls for an older one this many times in quick succession, and then rarely, because S3 charges for each listing. */
 const FIRST_LOOKS = 10;
 const LATER_LOOK_INTERVAL_MS = 30_000;
 const LOOK_BACK_MS = 120_000;
 const TAKE_OVER_AFTER_MS = 6000;
-/** A follower of the same servers may store a segment of their former history, but not at so many looks. */
+/**
+ * Unrelated segments in this many polls prove another deployment. A follower of the same servers may store one from their former history,
+ * but not that often.
+ */
 const FOREIGN_LOOKS = 3;
 const UPKEEP_INTERVAL_MS = 10 * 60_000;
 const FIRST_UPKEEP_MS = 30_000;
@@ -35,10 +38,10 @@ const FIRST_UPKEEP_MS = 30_000;
 type StopReason = 'aborted' | 'older-writer' | 'archive-lost' | 'other-dataset';
 
 export class Follower {
-  /** The recent segments at the last look; null before the first one. */
+  /** The recent segments at the last poll; null before the first one. */
   private seen: ReadonlySet<string> | null = null;
   private archive: string;
-  /** That of the last recorder. */
+  /** The writer id of the last recorder. */
   private writer = '';
 
   constructor(private readonly context: FollowerContext) {
@@ -47,7 +50,7 @@ export class Follower {
 
   /**
    * Runs until the signal is aborted. Resolves to whether everything that has arrived is stored.
-   * @throws BackupError if another system is backed up to the place
+   * @throws BackupError if another deployment is backed up to the location
    */
   async run(signal: AbortSignal): Promise<boolean> {
     const { machine, place, notes } = this.context;
@@ -69,7 +72,7 @@ export class Follower {
       [isStored, reason] = await this.record(catalog, claim, signal);
       if (reason === 'archive-lost' || reason === 'other-dataset') notes.newestMs = null;
       else if ((await this.standBy(signal)) === 'foreign') {
-        // Only the objects of a false start go. Backups of a longer time may be the only ones of their system.
+        // Delete only the objects of a false start. Backups from a longer run may be the only ones of their deployment.
         const isNew = machine.clock.monotonicMs() - startedAtMs < LOOK_BACK_MS;
         if (isNew && !catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
           await this.attempt('upkeep', async () =>
@@ -82,7 +85,7 @@ export class Follower {
     return isStored;
   }
 
-  /** The place may have been emptied or exchanged since the start. */
+  /** Opens the archive again, because the location may have been emptied or replaced since the start. */
   private async openCatalog(): Promise<Catalog> {
     const { machine, place, masters } = this.context;
     await openArchive(machine, place, masters.description, this.archive);
@@ -129,7 +132,7 @@ export class Follower {
     return 'aborted';
   }
 
-  /** Segments can still be stored then, but no restore could use them. */
+  /** Whether the archive is gone. Segments could still be stored, but no restore could use them. */
   private async isArchiveLost(): Promise<boolean> {
     const { place, notes } = this.context;
     try {
@@ -144,7 +147,10 @@ export class Follower {
     return true;
   }
 
-  /** Followers that start together find the place empty. So only the segments of the other one show whose servers it follows. */
+  /**
+   * Waits while another follower is recording. Followers that start together find the location empty, so only the other's segments show
+   * whose servers it follows.
+   */
   private async standBy(signal: AbortSignal): Promise<'ended' | 'foreign'> {
     const { machine, notes } = this.context;
     if (signal.aborted) return 'ended';
@@ -174,7 +180,7 @@ export class Follower {
     return 'ended';
   }
 
-  /** Null if the segment has no checkpoint. */
+  /** Whether a segment is from this follower's source; null if it has no checkpoint. */
   private async isOwnSegment(name: string): Promise<boolean | null> {
     const { masters, place } = this.context;
     const summary = summaryOf(name, name, await readSegment(place, null, name));
@@ -184,7 +190,7 @@ export class Follower {
     return isSameDeployment(identityOf(await masters.readAnswering()), archived);
   }
 
-  /** The writers of the segments that have appeared since the last look, each with its last one; null if the storage fails. */
+  /** The writers of the segments that have appeared since the last poll, each with its last segment; null if the storage fails. */
   private async activeWriters(): Promise<Map<string, string> | null> {
     const { machine, place } = this.context;
     const after = segmentName(idOf(machine.clock.nowMs() - LOOK_BACK_MS, '0'));
@@ -200,7 +206,10 @@ export class Follower {
     return writers;
   }
 
-  /** Another system may have come at the same time, when neither could see the other. So the claim is checked again. */
+  /**
+   * Runs the periodic maintenance. It also checks the claim again, because another deployment may have started at the same time, when
+   * neither could see the other.
+   */
   private async keepUp(recorder: Recorder, system: string, signal: AbortSignal): Promise<void> {
     const { machine, place, keepMs, notes } = this.context;
     const intervalMs = Math.min(UPKEEP_INTERVAL_MS, keepMs / 2);
@@ -217,7 +226,7 @@ export class Follower {
         nowMs,
       });
       if (snapshots + segments > 0) notes.tell({ event: 'deleted', snapshots, segments });
-      // The archive is current all the same, so this is no lasting problem.
+      // A refused deletion is only a warning, because the archive is still current.
       if (refusal !== null && !hasToldRefusal) notes.warn(refusal);
       hasToldRefusal = refusal !== null;
       const versions = versionsWarning(place);
@@ -236,7 +245,7 @@ export class Follower {
     }
   }
 
-  /** Null after a failure, which is noted as a problem. A refused claim is final. */
+  /** Runs a step. Returns null after a failure, which is reported as a problem. A refused claim is final. */
   private async attempt<Result>(subject: string, step: () => Promise<Result>): Promise<Result | null> {
     const { notes } = this.context;
     try {

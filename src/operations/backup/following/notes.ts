@@ -1,4 +1,4 @@
-/** The events and the present problems of a follower. */
+/** Reports a follower's events, and tracks its current problems. */
 
 export type FollowerEvent =
   | { readonly event: 'following'; readonly server: string; readonly isMaster: boolean }
@@ -14,12 +14,12 @@ export interface FollowerProgress {
   readonly event: 'progress';
   readonly newestMs: number | null;
   readonly isStandby: boolean;
-  /** The oldest problem that lasts. */
+  /** The oldest unresolved problem. */
   readonly problem: string | null;
 }
 
 export class Notes {
-  /** The newest restorable moment, as far as this process knows. */
+  /** The newest restore point, as far as this process knows. */
   newestMs: number | null = null;
   isStandby = false;
   private readonly problems = new Map<string, string>();
@@ -31,12 +31,12 @@ export class Notes {
     return { event: 'progress', newestMs, isStandby, problem: [...this.problems.values()].at(0) ?? null };
   }
 
-  /** Tells a problem that does not last. */
+  /** Reports a one-off problem. */
   warn(text: string): void {
     this.tell({ event: 'problem', text });
   }
 
-  /** Tells a problem once, however often an attempt fails. The names of objects differ between attempts. */
+  /** Reports a lasting problem once, however often an attempt fails. The names of objects differ between attempts. */
   problem(subject: string, text: string): void {
     const reasonOf = (whole: string | undefined): string | undefined => whole?.split(': ').at(-1);
     if (reasonOf(this.problems.get(subject)) !== reasonOf(text)) this.warn(text);

@@ -38,28 +38,30 @@ const STREAM_PER_SNAPSHOT = 8;
 const LEAST_STREAM_BYTES = 256 * 1024 * 1024;
 const LEAST_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
 const LAST_BYTES_WAIT_MS = 2000;
-/** Only a snapshot leads past a command that cannot be replayed. While such commands go on, the pauses before the snapshots double. */
+/**
+ * Only a new snapshot gets past a command that cannot be replayed. While such commands continue, the backoff before each snapshot doubles.
+ */
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 10 * 60_000;
 
 export class Recorder {
-  /** Begins with the time of the start, so the smaller id of two is that of the older recorder. */
+  /** The recorder's id. It begins with the start time, so the smaller of two ids belongs to the older recorder. */
   readonly writer: string;
-  /** The servers have another dataset than the one that has claimed the location. That ends the recording. */
+  /** The servers have another dataset than the one that has claimed the location, which ends the recording. */
   hasOtherDataset = false;
   private manifests: readonly Manifest[];
-  /** Those of the queue included. */
+  /** The summaries of all segments, including those still in the queue. */
   private summaries: Summary[];
-  /** By history. */
+  /** The streams by replication history. */
   private readonly streams = new Map<string, ShardStream>();
-  /** The streams whose base was looked up since the last change of the snapshots. */
+  /** The streams whose base snapshot was looked up since the last change of the snapshots. */
   private lookedUp = new WeakSet<ShardStream>();
   private forks: readonly Fork[] = [];
   private readonly checkpoints: CheckpointLog;
   private readonly queue: SegmentQueue;
   private readonly access: AccessLog;
   private readonly snapshots: ShardSnapshots;
-  /** By history. */
+  /** The backoff before the next snapshot, by replication history. */
   private readonly pauses = new Map<string, { readonly untilMs: number; readonly lengthMs: number }>();
   private readonly isReplayable = replayTest();
   private sealedAtMs = -Infinity;
@@ -92,7 +94,7 @@ export class Recorder {
   /** Records until the signal is aborted. Resolves to whether everything that has arrived is stored. */
   async run(signal: AbortSignal): Promise<boolean> {
     const { timers } = this.context.machine;
-    // A look at masters that hang takes long, and the segments must not wait for it.
+    // Seal on a timer, because polling masters that hang takes long, and the segments must not wait for it.
     const sealing = timers.every(SEAL_CHECK_MS, () => this.sealIfDue());
     try {
       while (!signal.aborted && !this.hasOtherDataset)
@@ -113,7 +115,7 @@ export class Recorder {
     return await this.queue.end();
   }
 
-  /** Replaces this recorder's picture of the archive by a new reading. Its own later additions stay. */
+  /** Replaces this recorder's view of the archive with a fresh one. Its own later additions stay. */
   async refresh(read: () => Promise<Contents>): Promise<void> {
     const [manifestCount, storedCount] = [
       this.manifests.length,
@@ -146,7 +148,7 @@ export class Recorder {
       this.follow(states, isWhole);
       this.settle();
       const silent = this.silentShards(absent, identity);
-      // The time is taken last, so a checkpoint has no write of a later time.
+      // The clock is read last, so that a checkpoint contains no write from a later time.
       const isCurrent =
         shards === null ||
         (!isWhole && silent === undefined) ||
@@ -166,8 +168,8 @@ export class Recorder {
   }
 
   /**
-   * Leaves out the masters that may have a successor. Their streams end too, because their heartbeats would make segments, and
-   * these keep a follower that reaches the successor on standby.
+   * Leaves out the masters that may have a successor. Their streams end too, because their heartbeats would produce segments, which would
+   * keep a follower that reaches the successor on standby.
    * @throws BackupError if no master with data is left
    */
   private leadersAmong(masters: readonly ServerState[]): ServerState[] {
@@ -182,7 +184,10 @@ export class Recorder {
     return masters.filter((master) => !doubtful.includes(master));
   }
 
-  /** Undefined while the silence may be a failover, whose restore points would lack the first writes of the successor. */
+  /**
+   * The last archived state of unresponsive shards. Undefined while the cause may be a failover, because those restore points would lack
+   * the successor's first writes.
+   */
   private silentShards(slots: SlotRanges, source: DatasetIdentity): SilentShards | undefined {
     const nowMs = this.context.machine.clock.monotonicMs();
     if (slots.length === 0) this.silence = null;
@@ -198,7 +203,7 @@ export class Recorder {
     this.hasUnownedSlots = text !== null;
   }
 
-  /** @param areAll otherwise the streams of absent masters go on, because their replicas may still send */
+  /** @param hasAllMasters if false, the streams of absent masters continue, because their replicas may still send */
   private follow(masters: readonly ServerState[], areAll: boolean): void {
     const { streams, context } = this;
     const ended = [...streams.values()].filter(
@@ -266,10 +271,10 @@ export class Recorder {
       return false;
     const { base } = stream;
     if (base === null) return true;
-    // Early releases archived commands that cannot be replayed, so the new moments must not depend on their stream.
+    // Early releases archived commands that cannot be replayed, so new restore points must not depend on their stream.
     if (this.manifests.some(({ id, origin }) => id === base.id && origin === undefined))
       return this.snapshots.isIdle;
-    // After a change of the keys, the new moments must not need the former ones.
+    // After a key rotation, new restore points must not need the former keys.
     if (String(base.recipients) !== String(this.context.place.encryptor?.publicKeys))
       return this.snapshots.isIdle;
     const ageMs = this.context.machine.clock.nowMs() - base.atMs;
@@ -305,7 +310,7 @@ export class Recorder {
       queue.summaries.length === 0 &&
       this.context.machine.clock.monotonicMs() - this.sealedAtMs >= SEGMENT_INTERVAL_MS;
     if (isDue || bytes >= SEGMENT_BYTES || checkpoints.count >= SEGMENT_CHECKPOINTS) this.seal();
-    // A paused link would make the server buffer the stream. Its backlog may still have the bytes later.
+    // Disconnect instead of pausing, which would make the server buffer the stream. Its backlog may still have the bytes later.
     if (this.isFull) for (const stream of streams.values()) stream.unlink();
   }
 

@@ -1,4 +1,4 @@
-/** Decides which objects an archive can lose. Pure. */
+/** Decides which objects of an archive have expired. Pure. */
 import { Histories, type Contents } from '../format/histories.js';
 import { lossesOf, stagesOf } from '../format/lineage.js';
 import { idIn } from '../format/names.js';
@@ -7,32 +7,32 @@ import { joinSummaries } from '../format/summaries.js';
 import { momentAtOrBefore, restorableSpans, timelineOf, type Window } from '../format/timeline.js';
 import type { Manifest, Summary } from '../format/types.js';
 
-/** A restore to a moment just after a snapshot may need the snapshot before. */
+/** A restore to a time just after a snapshot may need the previous snapshot. */
 const OVERLAP_MS = 1000;
 /** A segment is named after the time of its sealing, which follows its last write. */
 const SEALING_MS = 5000;
 
 export interface Retention {
-  /** The system that deletes. The backups of another one expire by the retention with which its last one was taken. */
+  /** The deployment that applies the retention. The backups of another one expire by the retention of its last backup. */
   readonly system: string;
-  /** Null: nothing of this system expires. */
+  /** The retention period; null if nothing of this deployment expires. */
   readonly keepMs: number | null;
   readonly nowMs: number;
 }
 
 export interface Expired {
   readonly manifests: readonly Manifest[];
-  /** @param staying manifests that are held, or could not be deleted. Their moments stay listed, so their stream has to stay. */
+  /** @param staying manifests that are held, or could not be deleted. Their restore points stay listed, so their stream has to stay. */
   summaries(staying: readonly Manifest[]): Summary[];
 }
 
 /**
- * The newest restorable moment at or before the cutoff stays restorable, and so do all later ones. So the last backup of each
- * system stays, however old it is. A backup of an incomplete restore replaces only others of its kind, and empty backups do not
- * replace the last one with keys.
+ * The newest restore point at or before the cutoff stays restorable, and so do all later ones. So the last backup of each deployment stays,
+ * however old it is. A backup of an incomplete restore replaces only others of its kind, and empty backups do not replace the last one with
+ * keys.
  *
- * Age alone deletes only what a later restore point is known to contain: the last one of each loss stays until the operator deletes
- * it. If that was the last one of its system, all backups of that system go.
+ * Age alone deletes only what a later restore point is known to contain: the last restore point before each data loss stays until the
+ * operator deletes it. If that was the last one of its deployment, all backups of that deployment are deleted.
  */
 export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
   const stages = stagesOf(contents);
@@ -100,8 +100,8 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
 }
 
 /**
- * The objects with users and settings that no remaining checkpoint names. One counts until the next one of its writer. Those since
- * the system's last snapshot stay, because their segments may be still to come.
+ * The stored users and settings that no remaining checkpoint refers to. Each version is valid until the next one of its writer. Those since
+ * the deployment's last snapshot stay, because their segments may be still to come.
  */
 export function expiredAccess(
   names: readonly string[],
@@ -153,7 +153,7 @@ function periodBefore(atMs: number, contents: Contents): Window {
   return { fromMs: isBackup ? atMs : horizonOf(contents, atMs), toMs: atMs };
 }
 
-/** The time of the oldest snapshot that the moments from the cutoff on need. */
+/** The time of the oldest snapshot that the restore points from the cutoff on need. */
 function horizonOf(contents: Contents, cutoffMs: number): number {
   const oldestMs = momentAtOrBefore(timelineOf(contents), cutoffMs);
   if (oldestMs === null) return 0;

@@ -1,4 +1,4 @@
-/** Stores segments and the objects that they name in their order, and keeps them while the storage fails. */
+/** Uploads segments and the objects that they refer to in order, and buffers them while the storage fails. */
 import { delay } from '../../../base/platform/delay.js';
 import { BackupError } from '../errors.js';
 import type { Summary } from '../format/types.js';
@@ -8,7 +8,7 @@ const RETRY_DELAY_MS = 1000;
 
 interface Waiting {
   readonly name: string;
-  /** Null unless it is a segment. */
+  /** The summary of a segment; null for other objects. */
   readonly summary: Summary | null;
   readonly sizeBytes: number;
   readonly encode: () => Promise<Buffer>;
@@ -48,7 +48,7 @@ export class SegmentQueue {
       bytes ??= await encode();
       const isLastAttempt = this.ending.signal.aborted;
       try {
-        // The name is this process's own, so an existing object is from an attempt whose reply was lost.
+        // The name is unique to this process, so an existing object is from an attempt whose reply was lost.
         await this.context.place.create(name, bytes, true);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;

@@ -23,7 +23,7 @@ interface Job {
 }
 
 export class ShardSnapshots {
-  /** By the master's address. */
+  /** The running snapshots, by the master's address. */
   private readonly jobs = new Map<string, Job>();
   private readonly tried = new Set<string>();
   private readonly ending = new AbortController();
@@ -73,7 +73,7 @@ export class ShardSnapshots {
       if (!(error instanceof BackupError)) throw error;
       job.position = null;
       if (!signal.aborted) notes.problem('snapshot', error.message);
-      // The replica is not to blame for the storage.
+      // A storage failure is not the replica's fault, so it may be tried again.
       if (error.code !== 'SOURCE') this.tried.clear();
       const delayMs = this.retryDelaysMs.get(name) ?? FIRST_RETRY_MS;
       this.retryDelaysMs.set(name, Math.min(2 * delayMs, LONGEST_RETRY_MS));

@@ -15,9 +15,9 @@ import {
 } from '../slot-owners.js';
 
 /**
- * @param again the masters' states from a second look, which began after the first one had ended; null if there was none
- * @param silent the slots whose masters do not answer
- * @returns null if slots move, and `again` is missing or does not show their targets
+ * @param secondReading the masters' states from a second poll, which began after the first had ended; null if there was none
+ * @param silent the slots whose masters do not respond
+ * @returns null if slots are moving, and `secondReading` is missing or does not show their targets
  */
 export function shardStates(
   masters: readonly ServerState[],

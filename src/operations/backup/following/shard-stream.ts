@@ -1,9 +1,9 @@
 /**
- * Receives the stream of one history without a hole, from a current replica if there is one, and else from the master.
+ * Receives the stream of one replication history without gaps, from an up-to-date replica if there is one, and otherwise from the master.
  *
- * Redis and Valkey count every receiver of a master's stream as a replica. So a master gets the acknowledgement 0, which no
- * WAIT or FAILOVER accepts, and is left alone while it counts replicas for `min-replicas-to-write` or waits for them in a
- * shutdown. A replica counts nothing, and disconnects its receivers when it is promoted.
+ * Redis and Valkey count every receiver of a master's stream as a replica. So a master is sent the acknowledgement 0, which no WAIT or
+ * FAILOVER accepts, and is avoided while it counts replicas for `min-replicas-to-write` or waits for them in a shutdown. A replica counts
+ * nothing, and disconnects its receivers when it is promoted.
  */
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import { SyncReply } from '../../../client/wire/sync-reply.js';
@@ -36,11 +36,11 @@ interface Link {
 }
 
 export class ShardStream {
-  /** Null until the first link, if the stream begins anywhere. */
+  /** The scanner of the stream. Null until the first link, if the stream may start at any offset. */
   scanner: StreamScanner | null;
   /** No server has the next bytes any more. */
   isBroken = false;
-  /** It broke at bytes that no restore could replay. */
+  /** The stream broke at bytes that no restore could replay. */
   isInvalid = false;
   /** The newest snapshot that this stream continues. The owner sets it. */
   base: Base | null = null;
@@ -49,7 +49,7 @@ export class ShardStream {
   private isClosed = false;
   private retryAtMs = -Infinity;
   private returnAtMs = -Infinity;
-  /** A replica that has lagged or failed. It is passed over once. */
+  /** A replica that has lagged or failed, and is skipped once. */
   private avoided = '';
 
   /** @param firstOffset the offset to continue from; null for the present one */
@@ -66,7 +66,7 @@ export class ShardStream {
     return this.base !== null;
   }
 
-  /** Links, or changes the source. Called with each new state of the master. */
+  /** Connects, or changes the source. Called with each new state of the master. */
   tend(master: ServerState): void {
     const { link } = this;
     const nowMs = this.context.machine.clock.monotonicMs();
@@ -188,7 +188,7 @@ export class ShardStream {
     const acknowledge = (): void =>
       connection.send(['REPLCONF', 'ACK', String(source.isMaster ? 0 : scanner.offset)]);
     const reply = new SyncReply({
-      // With another id the server was promoted meanwhile.
+      // A different replication id means that the server was promoted meanwhile.
       onPsyncReply: (line) => line === `+CONTINUE ${this.replid}` || lose('it cannot continue the stream'),
       onFrame: () => lose('it cannot continue the stream'),
       onSnapshot: () => undefined,
@@ -215,7 +215,10 @@ export class ShardStream {
   }
 }
 
-/** @param mayYield the stream awaits no bytes, so it need not delay a shutdown */
+/**
+ * Whether a master would count this link as a replica in a way that matters.
+ * @param mayYield the stream awaits no bytes, so it need not delay a shutdown
+ */
 function mindsReplicas({ info }: ServerState, mayYield: boolean): boolean {
   return info.has('min_slaves_good_slaves') || (mayYield && info.has('shutdown_in_milliseconds'));
 }

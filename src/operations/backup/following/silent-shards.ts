@@ -12,7 +12,7 @@ export interface SilentShards extends Silence {
   readonly positions: readonly ShardPosition[];
 }
 
-/** The slots of a cluster whose masters are not among these. */
+/** The slots of a cluster whose masters are not among the given ones. */
 export function silentSlots(masters: readonly ServerState[]): SlotRanges {
   const nodes = masters.filter(isNode);
   if (nodes.length === 0 || unownedSlot(nodes) === null) return [];

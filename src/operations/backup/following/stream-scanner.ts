@@ -1,4 +1,4 @@
-/** Collects the stream of one history in whole transactions, and notes their times, flushes and restores. Pure. */
+/** Collects the stream of one replication history in complete transactions, and records their times, flushes and restores. Pure. */
 import { CommandScanner } from '../../../proxy/framing/command-scanner.js';
 import { INCOMPLETE, INVALID } from '../../../proxy/framing/scanner.js';
 import { MESSAGE_RECORD_PREFIX, SESSION_RECORD_PREFIX } from '../../../replication/stream-records.js';
@@ -24,7 +24,7 @@ export interface Collected {
 export class StreamScanner {
   private bytes = Buffer.allocUnsafe(FIRST_BYTES);
   private length = 0;
-  /** The bytes up to here are whole transactions. */
+  /** The bytes up to here are complete transactions. */
   private whole = 0;
   /** The start of the next command. */
   private at = 0;
@@ -33,7 +33,7 @@ export class StreamScanner {
   private scannedBytes = 0;
   private readonly request = new Request();
   private isInTransaction = false;
-  /** The selected database now, and at {@link whole}. */
+  /** The selected database now, and at {@link completeEnd}. */
   private database: number | null = null;
   private wholeDatabase: number | null = null;
   private flushes: Pick<Mark, 'command' | 'database'>[] = [];
@@ -50,7 +50,7 @@ export class StreamScanner {
     private readonly isReplayable: (request: Request) => boolean = () => true,
   ) {}
 
-  /** The offset after the last whole transaction. */
+  /** The offset after the last complete transaction. */
   get offset(): number {
     return this.from + this.whole;
   }
@@ -75,7 +75,7 @@ export class StreamScanner {
     this.arrivals.push([nowMs, this.offset]);
   }
 
-  /** The link has ended, and the next one continues at {@link offset}. */
+  /** Drops the incomplete transaction when the link has ended. The next link continues at {@link offset}. */
   dropIncomplete(): void {
     this.length = this.at = this.whole;
     [this.ends, this.scannedBytes] = [new CommandScanner(), 0];
@@ -85,7 +85,7 @@ export class StreamScanner {
     this.markerChange = null;
   }
 
-  /** Hands over the whole transactions; null if there is none. */
+  /** Removes and returns the complete transactions; null if there are none. */
   take(): Collected | null {
     const { replid, from, whole, marks, restores, arrivals } = this;
     if (whole === 0) return null;
@@ -133,7 +133,7 @@ export class StreamScanner {
     else if (request.isWord(0, 'flushdb')) this.flushes.push({ command: 'FLUSHDB', database: this.database });
     else if (request.count === 2 && request.isWord(0, 'select')) this.select(request.text(1));
     else if (request.count > 1 && request.is(1, MARKER_KEY)) this.noteMarker();
-    // The sessions of proxies and the kept messages are no data. Spaces keep the offsets.
+    // Proxy sessions and the message backlog are not data. They are replaced by spaces, which keeps the offsets.
     else if (
       request.count === 3 &&
       request.isWord(0, 'replconf') &&

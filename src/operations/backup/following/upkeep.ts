@@ -23,23 +23,23 @@ import { expiredAccess, expiredOf, type Retention } from './retention.js';
 const REMOVALS_AT_ONCE = 8;
 /** Files without a manifest belong to a backup that is under way, or that was cut off. */
 const ABANDONED_AFTER_MS = 24 * 3_600_000;
-/** A second follower may still store segments with the names of this last time. */
+/** Segments younger than this are not indexed, because a second follower may still store some with names from that time. */
 const INDEX_DELAY_MS = 60_000;
 const LEAST_INDEXED = 100;
 const MOST_INDEXED = 600;
-/** A storage that refuses so many deletions in a folder is spared the others until the next time. */
+/** After this many refused deletions in a directory, the others are skipped until the next run. */
 const MOST_REFUSALS = 3;
 
 export interface Deletions {
   readonly snapshots: number;
   readonly segments: number;
-  /** The catalog without them. */
+  /** The catalog without the deleted objects. */
   readonly catalog: Catalog;
-  /** Tells of deletions that have failed. They do not stop the others. */
+  /** Describes the deletions that have failed. They do not stop the others. */
   readonly refusal: string | null;
 }
 
-/** Null unless a deletion has shown that the bucket keeps versions. */
+/** A warning if a deletion has shown that the bucket keeps versions; otherwise null. */
 export function versionsWarning(place: Place): string | null {
   if (place.keepsVersions?.() !== true) return null;
   return (
@@ -48,7 +48,10 @@ export function versionsWarning(place: Place): string | null {
   );
 }
 
-/** Deletes the objects of a system that has come to the place of another one, so that no restore takes them. @throws BackupError */
+/**
+ * Deletes the objects that a deployment has written into another one's location, so that no restore uses them.
+ * @throws BackupError
+ */
 export async function withdraw(
   place: Place,
   { manifests }: Catalog,
@@ -68,7 +71,10 @@ export function removeUnfinished(place: Place, nowMs: number): Promise<void> {
   return place.removeAbandoned(SNAPSHOTS, nowMs - ABANDONED_AFTER_MS);
 }
 
-/** @param retention `abandonedMs`: files without a manifest that began before this time are deleted @throws BackupError */
+/**
+ * @param retention `abandonedMs`: files without a manifest that began before this time are deleted
+ * @throws BackupError
+ */
 export async function deleteExpired(
   place: Place,
   found: Catalog,
@@ -100,7 +106,7 @@ export async function deleteExpired(
   const gone = new Set<Manifest | Summary>();
   const holds = holdsIn(names, retention.nowMs);
   await removeAll(holds.expired);
-  // The remains of such a snapshot go when they have expired, and a later backup with keys is whole.
+  // The remains of a snapshot with a lost file are deleted when they have expired, and a later backup with keys is intact.
   const remains = found.manifests.filter(
     (manifest) =>
       !whole.includes(manifest) &&
@@ -111,7 +117,7 @@ export async function deleteExpired(
   for (const manifest of [...expired.manifests, ...remains]) {
     if (holds.held.has(manifest.id) || !(await remove(manifestName(manifest.id)))) continue;
     gone.add(manifest);
-    // A restore may have begun since the listing. Its files go later, as abandoned ones.
+    // Skip a snapshot that a restore has begun to hold since the listing. Its files are deleted later, as abandoned ones.
     if (holdsIn(await place.list(snapshotName(manifest.id, '')), retention.nowMs).held.size > 0) continue;
     await removeAll(manifest.files.map(({ name }) => snapshotName(manifest.id, name)));
   }
@@ -164,7 +170,7 @@ export async function writeIndexes(
   const loose = summaries
     .slice(indexCount)
     .filter(({ through }) => through > after && (idIn(through)?.atMs ?? Infinity) < nowMs - INDEX_DELAY_MS);
-  // An index would hide a segment that could not be read this time. So such a segment stays between two indexes.
+  // An index would hide a segment that could not be read this time, so such a segment stays between two indexes.
   const unread = problems.flatMap(({ name, error }) =>
     error.code === 'PLACE' && name.startsWith(SEGMENTS) ? name : [],
   );

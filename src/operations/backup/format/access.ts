@@ -1,6 +1,6 @@
 /**
- * Stores the users and settings of a group. A manifest has those of its time, so a backup needs only its folder. A follower also stores
- * each new state as an object. Its checkpoints name the state, so a lost object never brings back an older one.
+ * Stores the users and settings of a group. A manifest has those of its time, so a backup needs only its own directory. A follower also
+ * stores each new version as an object. Its checkpoints name the version, so a lost object never brings back an older one.
  */
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import { joined, type Place } from '../place.js';
@@ -14,7 +14,7 @@ export function isHash(rule: string): boolean {
   return rule.startsWith('#');
 }
 
-/** Only an encrypted place gets the hashes of passwords. */
+/** Encodes users and settings. Only an encrypted location gets the password hashes. */
 export async function encodeAccess(
   { encryptor }: Place,
   id: string,

@@ -1,8 +1,8 @@
-/** The times of an archive never go back, because a restore takes the latest time for the newest data. */
+/** The timestamps of an archive never go back, because a restore assumes that the latest time has the newest data. */
 import type { Clock } from '../../../base/platform/platform.js';
 import type { Contents } from './histories.js';
 
-/** The clock of the machine. While that is behind the archive, this one goes on from the archive's time at half speed. */
+/** The machine's clock, except while that is behind the archive: then this one continues from the archive's time at half speed. */
 export function archiveClock(clock: Clock, { manifests, summaries }: Contents): Clock {
   const times = [
     ...manifests.map(({ atMs }) => atMs),

@@ -1,4 +1,4 @@
-/** Reads the table of contents of a place: its manifests, its indexes, and the headers of the segments without an index. */
+/** Reads the catalog of a backup location: its manifests, its indexes, and the headers of the segments without an index. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { UNLISTED } from '../../../base/platform/storage.js';
 import { BackupError, hasCode } from '../errors.js';
@@ -26,9 +26,9 @@ import type { Archive, Manifest, SourceDescription, Summary } from './types.js';
 export const READS_AT_ONCE = 16;
 
 export interface Catalog extends Contents, Archive {
-  /** The first summaries are indexes. Each of the others is that of one segment. */
+  /** How many of the summaries, from the first on, are indexes. Each of the others describes one segment. */
   readonly indexCount: number;
-  /** Objects that are left out, because they are unreadable, damaged, foreign or of a later version. */
+  /** Objects that are left out, because they are unreadable, corrupt, foreign or of a later version. */
   readonly problems: readonly Problem[];
 }
 
@@ -37,7 +37,10 @@ export interface Problem {
   readonly error: BackupError;
 }
 
-/** A bucket's rule deletes archive.json first, because it is the oldest object. The backups do not need it. @throws BackupError */
+/**
+ * Finds the archive even without archive.json, which a bucket's lifecycle rule deletes first because it is the oldest object.
+ * @throws BackupError
+ */
 async function findArchive(place: Place, problems: Problem[]): Promise<Archive> {
   try {
     return await readArchive(place, problems);
@@ -48,7 +51,10 @@ async function findArchive(place: Place, problems: Problem[]): Promise<Archive> 
   }
 }
 
-/** The manifests stand in for an archive.json that is damaged or unreadable. @throws BackupError */
+/**
+ * Reads archive.json, or derives it from the manifests if it is corrupt or unreadable.
+ * @throws BackupError
+ */
 export async function readArchive(place: Place, problems: Problem[] = []): Promise<Archive> {
   const read = async (name: string): Promise<Archive> => {
     const { archive, createdAtMs, source } = await readDocument(place, 'archive', null, name);
@@ -65,9 +71,9 @@ export async function readArchive(place: Place, problems: Problem[] = []): Promi
 }
 
 /**
- * Begins an archive, or continues that of the same system. A lost archive.json gets its id back, because a new one would make
- * all remaining objects foreign.
- * @param formerId the id that the place had before, if the caller knows it
+ * Starts an archive, or continues that of the same deployment. A lost archive.json gets its id back, because a new one would make all
+ * remaining objects foreign.
+ * @param formerId the id that the location had before, if the caller knows it
  * @throws BackupError
  */
 export async function openArchive(
@@ -96,7 +102,7 @@ export async function openArchive(
   return found;
 }
 
-/** The archive as the newest manifest that can be read tells it. */
+/** The archive according to the newest readable manifest. */
 async function archiveInManifests(place: Place): Promise<Archive | null> {
   const read = async (name: string): Promise<Archive> => {
     const { archive, atMs, origin, isWhole, files } = await readDocument(place, 'manifest', null, name);
@@ -206,12 +212,15 @@ export async function readListed<Item>(
   }
 }
 
-/** A failure is that of one object only if the storage still answers. @throws the failure */
+/**
+ * Checks that the storage still responds, because only then does a failure concern a single object.
+ * @throws the failure
+ */
 export async function expectAnswer(place: Place, failure: Error): Promise<void> {
   await place.list(INDEXES, '~').catch(() => Promise.reject(failure));
 }
 
-/** Both lists are in ascending order. */
+/** The segment names that no index covers. Both lists are in ascending order. */
 function withoutIndexed(names: readonly string[], indexes: readonly Summary[]): string[] {
   let at = 0;
   return names.filter((name) => {

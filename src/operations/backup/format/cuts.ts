@@ -1,8 +1,8 @@
 /**
- * The positions of all shards at a moment. Pure.
+ * Computes the replication positions of all shards at a point in time. Pure.
  *
- * Checkpoints come from the masters, so they are right however late the stream arrives. Between two of them the times of arrival
- * refine the offsets, unless slots move: only a checkpoint has each moving key exactly once.
+ * Checkpoints come from the masters, so they are right however late the stream arrives. Between two checkpoints the arrival times refine
+ * the offsets, unless slots are moving: only a checkpoint has each moving key exactly once.
  */
 import type { Histories } from './histories.js';
 import type { Checkpoint, Mark, Piece, Position, ShardState, SlotRanges } from './types.js';
@@ -10,23 +10,23 @@ import type { Checkpoint, Mark, Piece, Position, ShardState, SlotRanges } from '
 export interface CutPart {
   readonly position: Position;
   readonly slots: SlotRanges | null;
-  /** Bytes of writes that the master had at the moment, and that a failover has lost. */
+  /** Bytes of writes that the master had at the point in time, and that a failover has lost. */
   readonly lostBytes: number;
 }
 
 export interface Evidence {
   readonly histories: Histories;
-  /** The pieces that arrived around the moment. */
+  /** The pieces of the stream that arrived around the point in time. */
   readonly pieces: readonly Piece[];
   readonly marks: readonly Mark[];
-  /** Positions that the masters had before the moment. */
+  /** Positions that the masters had before the point in time. */
   readonly earlier: readonly Position[];
 }
 
 /**
- * @param before the last checkpoint at or before the moment
+ * @param before the last checkpoint at or before the point in time
  * @param next the checkpoint after it, if any
- * @returns the parts; if two have a key, the first one counts
+ * @returns the cuts of the shards; if two have a key, the first one wins
  */
 export function cutAt(
   atMs: number,

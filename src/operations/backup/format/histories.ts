@@ -3,7 +3,7 @@ import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
 import { distinctForks, joinRanges } from './summaries.js';
 import type { Fork, Manifest, MasterPosition, Position, StreamRange, Summary } from './types.js';
 
-/** The parts of a catalog that decide which moments are restorable. */
+/** The parts of a catalog that determine the restore points. */
 export interface Contents {
   readonly manifests: readonly Manifest[];
   readonly summaries: readonly Summary[];
@@ -44,8 +44,8 @@ export class Histories {
   }
 
   /**
-   * The position without the writes that a failover has lost. A master that restarts from an old file forks too, but
-   * the writes before its restart stay restorable, because they are the reason for a backup. So do acknowledged writes.
+   * The position without the writes that a failover has lost. A master that restarts from an old file forks too, but the writes before its
+   * restart stay restorable, because they are the reason for a backup. Acknowledged writes stay too.
    */
   surviving(position: MasterPosition): Position {
     const successor = this.forks.findLast(({ parent }) => parent === position.replid);
@@ -88,13 +88,13 @@ export class Histories {
     return this.steps(this.ranges, offset, { replid, offset: Infinity }).at(-1)?.to ?? offset;
   }
 
-  /** Whether a range has bytes of the way from an offset to a target. */
+  /** Whether a range has bytes on the path from an offset to a target. */
   isOnWay(range: StreamRange, from: number, target: Position): boolean {
     const to = Math.min(range.to, target.offset, this.sharedUntil(target.replid, range.replid));
     return Math.max(range.from, from) < to;
   }
 
-  /** The way from an offset to a target. It ends early at a hole. */
+  /** The path through the stream from an offset to a target. It ends early at a gap. */
   steps<Range extends StreamRange>(ranges: readonly Range[], start: number, target: Position): Step<Range>[] {
     const steps: Step<Range>[] = [];
     let from = start;

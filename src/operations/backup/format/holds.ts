@@ -1,9 +1,9 @@
 /**
- * A hold keeps retention from deleting a snapshot that a restore reads. It is an empty object in the snapshot's folder, whose name
- * has the time at which it was written. The hold of a restore that was killed expires.
+ * A hold keeps retention from deleting a snapshot that a restore is reading. It is an empty object in the snapshot's directory, whose name
+ * has the time at which it was written. The hold of a killed restore expires.
  *
- * A restore writes its hold and then looks for the manifest. Retention deletes the manifest and then looks for holds. So one of
- * them sees the other before a file is deleted.
+ * A restore writes its hold and then checks for the manifest. Retention deletes the manifest and then checks for holds. So one of them sees
+ * the other before a file is deleted.
  */
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { hasCode } from '../errors.js';
@@ -31,7 +31,7 @@ export class Holds {
   private timer: Timer | null = null;
   private renewing: Promise<unknown> = Promise.resolve();
 
-  /** @param onRefusal the user may read the place, and not write to it */
+  /** @param onRefusal called if the user may read the location, but not write to it */
   constructor(
     private readonly machine: Pick<Platform, 'clock' | 'timers' | 'random'>,
     private readonly place: Place,
@@ -72,7 +72,7 @@ export class Holds {
     return true;
   }
 
-  /** A hold that cannot be deleted expires. */
+  /** Deletes holds. One that cannot be deleted expires by itself. */
   private async remove(names: readonly string[]): Promise<void> {
     await Promise.allSettled(names.map((name) => this.place.remove(name)));
   }

@@ -15,7 +15,7 @@ import type { Manifest, SlotRanges, Span } from './types.js';
 /** A restore sets its marker key right after it has begun its branch, which the next checkpoint shows. */
 const BRANCH_NOTICE_MS = 3000;
 
-/** A whole backup, or a period of the stream, in which each restore point has the writes of the earlier ones. */
+/** A complete backup, or a period of the stream, in which each restore point has the writes of the earlier ones. */
 export interface Stage {
   readonly fromMs: number;
   readonly lastMs: number;
@@ -31,17 +31,17 @@ export interface Loss extends Comparison {
   readonly lastMs: number;
   readonly identity: DatasetIdentity;
   readonly system: string;
-  /** The shards with these writes. */
+  /** The shards that have the lost writes. */
   readonly shards: readonly ShardPosition[];
-  /** Their slots; null if all shards are affected, or the archive does not tell. */
+  /** The slots of the affected shards; null if all shards are affected, or the archive does not record them. */
   readonly slots: SlotRanges | null;
   /** A later restore has replaced these data, or has brought them back. */
   readonly isSettled: boolean;
-  /** The operator has deleted it, so retention spares it no longer. */
+  /** The operator has deleted the lost data, so retention no longer keeps them. */
   readonly isDeleted: boolean;
 }
 
-/** In the order of their ends. */
+/** The stages of an archive, in the order of their ends. */
 export function stagesOf(contents: Contents): Stage[] {
   const histories = new Histories(contents);
   const periods = new Map<string, { first: Span; last: Span }>();
@@ -82,7 +82,7 @@ export function stagesOf(contents: Contents): Stage[] {
   return [...backups, ...streams].sort((a, b) => a.lastMs - b.lastMs);
 }
 
-/** Oldest first. The newest stage is no loss, and neither is one without keys. */
+/** The data losses, oldest first. The newest stage is no loss, and neither is one without keys. */
 export function lossesOf(contents: Contents, stages = stagesOf(contents)): Loss[] {
   const restoreStartsMs = contents.summaries
     .flatMap(({ restores }) => restores ?? [])
@@ -134,7 +134,7 @@ function continues(later: Stage, stage: Stage): boolean {
   return isUnbroken && compareDatasets(later.last, withoutSlots(stage.last)).relation === 'contains';
 }
 
-/** Compares with the shards that have the same slots now, because only they show whether it came back empty. */
+/** Compares a shard with those that have its slots now, because only they show whether it came back empty. */
 function compareShard(next: DatasetIdentity, { label }: DatasetIdentity, shard: ShardPosition): Comparison {
   const heirs = next.shards.filter(({ slots }) => overlap(slots, shard.slots));
   const comparison = compareDatasets(next, { label, shards: [shard] });
@@ -145,7 +145,7 @@ function compareShard(next: DatasetIdentity, { label }: DatasetIdentity, shard: 
   return compareDatasets({ ...next, shards: heirs }, { label, shards: [shard] });
 }
 
-/** For the question whether the same shards have gone on, whichever slots they have. */
+/** An identity without slots, to check whether the same shards have continued, whichever slots they have. */
 export function withoutSlots({ label, shards }: DatasetIdentity): DatasetIdentity {
   const withData = shards.filter(({ slots, keyCount }) => slots?.length !== 0 || keyCount !== 0);
   return { label, shards: withData.map((shard) => ({ ...shard, slots: [], keyCount: undefined })) };

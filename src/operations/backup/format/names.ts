@@ -1,4 +1,4 @@
-/** The names of the objects in a place. An id begins with its time, so names sort by time. Pure. */
+/** The names of the objects in a backup location. An id begins with its time, so names sort by time. Pure. */
 
 export const ARCHIVE_NAME = 'archive.json';
 export const SNAPSHOTS = 'snapshots/';
@@ -14,7 +14,10 @@ export const MANIFEST_NAME = named(SNAPSHOTS, '/manifest\\.json');
 export const SEGMENT_NAME = named(`${SEGMENTS}\\d{8}T\\d\\d/`, '\\.segment');
 export const INDEX_NAME = named(INDEXES, '\\.json');
 
-/** `20261226T155344.123Z-9f3a61c2`. @param writer hexadecimal, and different for each process */
+/**
+ * An id such as `20261226T155344.123Z-9f3a61c2`.
+ * @param writer hexadecimal, and different for each process
+ */
 export function idOf(atMs: number, writer: string): string {
   return `${new Date(atMs).toISOString().replace(/[-:]/g, '')}-${writer}`;
 }
@@ -39,7 +42,7 @@ export function accessName(id: string): string {
   return `${ACCESS}${id}.json`;
 }
 
-/** Each hour has a folder, so that no folder grows large. */
+/** The name of a segment. Each hour has its own directory, so that none grows large. */
 export function segmentName(id: string): string {
   return `${SEGMENTS}${id.slice(0, 'YYYYMMDDTHH'.length)}/${id}.segment`;
 }

@@ -11,7 +11,10 @@ import { idIn, idOf, NOTES } from './names.js';
 
 export type NoteKind = 'deleted' | 'restored' | 'refused';
 
-/** @param subject hexadecimal @throws BackupError */
+/**
+ * @param subject hexadecimal
+ * @throws BackupError
+ */
 export async function writeNote(place: Place, kind: NoteKind, atMs: number, subject = '0'): Promise<void> {
   await place.create(`${NOTES}${idOf(atMs, subject)}.${kind}`, Buffer.alloc(0), true);
 }

@@ -10,7 +10,7 @@ export function identityOfBackup(
   if (identity !== undefined) return identity;
   const { ids = [], masters = [] } = origin ?? {};
   const [{ position = null, keys = undefined } = {}] = files;
-  // Each master has its replication id and its run id there, and in a cluster also its node id.
+  // The recorded ids contain each master's replication id and run id, and in a cluster also its node id.
   const idsPerMaster = ids.length / masters.length;
   const runIdOf = (master: number): string | undefined => ids.at(master * idsPerMaster + 1);
   if (position !== null)
@@ -51,7 +51,7 @@ export function identityOfSpan(
   return { ...identity, shards };
 }
 
-/** A comparison asks for no slots that are not known. */
+/** A shard's position without slots, which a comparison ignores when they are unknown. */
 function shardAt({ replid, offset }: Position, histories: Histories): ShardPosition {
   const present = { replid, end: offset + 1 };
   return { histories: [present, ...histories.ancestorsOf(replid)], writesEnd: present, slots: [] };

@@ -16,7 +16,7 @@ export function isMarker(bytes: Buffer, start: number, end: number): boolean {
 /** Searches the bytes of a snapshot, which costs far less than reading its entries. A value may have the same bytes. */
 export class MarkerSearch {
   mayHaveMarker = false;
-  /** Only a binary value, such as another snapshot, can have these bytes too. */
+  /** Whether the bytes of the marker's entry were found. Only a binary value, such as another snapshot, can also contain them. */
   hasEntryBytes = false;
   private tail: Buffer = Buffer.alloc(0);
 

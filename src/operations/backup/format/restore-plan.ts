@@ -1,4 +1,4 @@
-/** Finds the snapshots and the pieces of the stream that make the data of a moment. */
+/** Finds the snapshots and the pieces of the stream that make up the data at a point in time. */
 import type { DatasetLabel } from '../../../replication/dataset/identity.js';
 import { BackupError } from '../errors.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
@@ -12,34 +12,34 @@ import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
 import { momentAtOrBefore, restorableSpans, timelineOf, type Gap } from './timeline.js';
 import type { Silence, SlotRanges, Summary } from './types.js';
 
-/** A dataset: load the snapshot, apply the steps as a replica would, and take the keys of the slots. */
+/** One dataset to restore: load the snapshot, apply the steps as a replica would, and keep the keys of the slots. */
 export interface PlanPart {
   readonly snapshot: StoredSnapshot;
-  /** The stream begins in the database that the snapshot's field `repl-stream-db` names. */
+  /** The pieces of the stream to apply. They begin in the database that the snapshot's field `repl-stream-db` names. */
   readonly steps: readonly Step<StoredPiece>[];
-  /** Null for all keys. */
+  /** The slots to keep; null for all keys. */
   readonly slots: SlotRanges | null;
   /** Bytes of writes that are left out, because a failover has lost them. */
   readonly lostBytes: number;
 }
 
 export interface RestorePlan {
-  /** The moment of the data. It is before the wanted time if that is in a gap or after the newest moment. */
+  /** The point in time of the data. It is before the requested time if that is in a gap or after the newest restore point. */
   readonly atMs: number;
   /** The gap that the wanted time is in. */
   readonly gap: Gap | null;
   /** Two parts share a slot only while it moves. If both have a key, that of the earlier part counts. */
   readonly parts: readonly PlanPart[];
-  /** The id of the users and settings of the moment, if the source was a group. */
+  /** The id of the users and settings at that time, if the source was a group. */
   readonly access?: string;
-  /** The dataset and the branch of the moment, if the source was a group. */
+  /** The dataset and the branch at that time, if the source was a group. */
   readonly label: DatasetLabel | null;
   readonly silent?: Silence;
 }
 
 /**
- * Plans the newest restorable moment at or before a time. It reads the headers of segments, and no data.
- * @param untilMs Infinity for the newest moment
+ * Plans the newest restore point at or before a time. It reads the headers of segments, and no data.
+ * @param untilMs Infinity for the newest restore point
  * @throws BackupError
  */
 export async function planRestore(place: Place, catalog: Catalog, untilMs: number): Promise<RestorePlan> {
@@ -170,7 +170,7 @@ class SegmentReader {
     return segments.filter((segment) => segment !== null);
   }
 
-  /** The error for something that the catalog has promised. */
+  /** The error for something that the catalog lists, but that is missing. */
   lack(thing: string): BackupError {
     const { code, message } =
       this.problems.at(0)?.error ?? new BackupError('MISSING', `${this.place.description} lacks ${thing}.`);

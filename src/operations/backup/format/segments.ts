@@ -1,4 +1,4 @@
-/** A segment is one line of JSON, and then the bytes of its pieces as the servers sent them, or each as a file of age. */
+/** A segment is one line of JSON, followed by the bytes of its pieces: as the servers sent them, or each encrypted with age. */
 import type { Hashing } from '../../../base/platform/platform.js';
 import { joined, readWhole, type Place } from '../place.js';
 import { damaged, encodeDocument, readDocument, sha256Of } from './documents.js';
@@ -15,7 +15,7 @@ export interface Segment extends SegmentHeader {
 }
 
 export interface StoredPiece extends Piece {
-  /** The name of the segment, and the place of the first byte in it. */
+  /** The name of the segment, and the offset of the piece's first byte in it. */
   readonly segment: string;
   readonly start: number;
 }
@@ -30,7 +30,7 @@ export function encodeSegment(
   return Buffer.concat([encodeDocument(hash, 'segment', archive, header, isEncrypted), ...bytes]);
 }
 
-/** A piece and its bytes as the place stores them. */
+/** A piece and its bytes in the form in which they are stored. */
 export async function encodePiece(
   { hash, encryptor }: Place,
   piece: Omit<Piece, 'sha256'>,
@@ -70,7 +70,10 @@ export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffe
   return await joined(decrypted(place, piece.segment, piece, [await readStoredPiece(place, piece)]));
 }
 
-/** Needs no key. @throws BackupError */
+/**
+ * Reads and checks the stored bytes of a piece, without decrypting them.
+ * @throws BackupError
+ */
 export async function readStoredPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
   const length = storedBytes(piece);
   const bytes = await readWhole(place, piece.segment, { start: piece.start, length });

@@ -10,7 +10,7 @@ import { manifestName, snapshotName } from './names.js';
 import { MarkerSearch } from './restore-marker.js';
 import type { Manifest, SnapshotFile } from './types.js';
 
-/** A file with the facts of its manifest. */
+/** A snapshot file with the fields of its manifest. */
 export interface StoredSnapshot extends SnapshotFile {
   readonly id: string;
   readonly atMs: number;
@@ -20,7 +20,7 @@ export function snapshotsOf({ id, atMs, files }: Manifest): StoredSnapshot[] {
   return files.map((file) => ({ ...file, id, atMs }));
 }
 
-/** The manifests of early releases count as one system. */
+/** The deployment of a manifest. The manifests of early releases count as one. */
 export function systemOf({ origin }: Manifest): string {
   return origin?.system ?? '';
 }
@@ -77,7 +77,10 @@ export async function writeSnapshot(
   return hasMarker ? { ...file, isMidRestore: true } : file;
 }
 
-/** The cipher authenticates an encrypted file. A CRC finds damage without the key, and saves the CPU time that the cipher takes. */
+/**
+ * The checksum of a file. An encrypted one gets a CRC, which finds corruption without the key and is cheap; the cipher already
+ * authenticates it.
+ */
 function checksum({ hash }: Place, isEncrypted: boolean): { add(bytes: Buffer): void; hex(): string } {
   if (!isEncrypted) return hash.sha256();
   const crc = new Crc64();
@@ -91,7 +94,7 @@ function checksum({ hash }: Place, isEncrypted: boolean): { add(bytes: Buffer): 
   };
 }
 
-/** Tells a key from the same bytes in a value. In a snapshot whose entries cannot be read, the bytes count as the key. */
+/** Whether the marker's bytes are a key, and not part of a value. In a snapshot whose entries cannot be read, they count as the key. */
 function isMarkerAKey(place: Place, name: string): Promise<boolean> {
   return walkPart({ name, isChecked: true, read: () => place.read(name) }).then(
     ({ hasMarker }) => hasMarker,
@@ -99,7 +102,7 @@ function isMarkerAKey(place: Place, name: string): Promise<boolean> {
   );
 }
 
-/** The bytes of a file. Damage is only known at the end: the iteration throws a BackupError after the last bytes. */
+/** The bytes of a file. Corruption is only known at the end: the iteration throws a BackupError after the last bytes. */
 export function readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
   return decrypted(place, snapshotName(file.id, file.name), file, readStoredSnapshot(place, file));
 }
@@ -119,7 +122,10 @@ export async function* readStoredSnapshot(place: Place, file: StoredSnapshot): A
   if (digest.hex() !== (file.crc64 ?? file.sha256)) throw damaged(name, 'its checksum is wrong');
 }
 
-/** Reads only the end of a file. @throws BackupError */
+/**
+ * Checks the size of a file by reading only its end.
+ * @throws BackupError
+ */
 export async function checkSize(place: Place, { id, name, sizeBytes }: StoredSnapshot): Promise<void> {
   const end = await readWhole(place, snapshotName(id, name), {
     start: Math.max(0, sizeBytes - 1),
@@ -130,7 +136,7 @@ export async function checkSize(place: Place, { id, name, sizeBytes }: StoredSna
 
 export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
   const bytes = encodeDocument(place.hash, 'manifest', archive, manifest, recipientsOf(manifest).length > 0);
-  // The id is this process's own, so an existing object is from an attempt whose reply was lost.
+  // The id is unique to this process, so an existing object is from an attempt whose reply was lost.
   await place.create(manifestName(manifest.id), bytes, true);
 }
 

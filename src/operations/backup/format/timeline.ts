@@ -1,23 +1,23 @@
-/** The moments that an archive can restore. Pure. */
+/** The points in time that an archive can restore. Pure. */
 import { Histories, type Contents } from './histories.js';
 import type { Mark, Span } from './types.js';
 
-/** Every moment from `fromMs` to `toMs` is restorable. A backup without a stream is a window of one moment. */
+/** Every point in time from `fromMs` to `toMs` is restorable. A backup without a stream is a window of a single point. */
 export interface Window {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /**
- * The moments between two windows.
- * - `untimed`: the archive has all writes, but not their times, because no follower ran or a master did not answer.
+ * The time between two windows.
+ * - `untimed`: the archive has all writes, but not their times, because no follower ran or a master did not respond.
  * - `missing`: the archive lacks writes. The next window begins with a snapshot.
  */
 export interface Gap extends Window {
   readonly kind: 'untimed' | 'missing';
 }
 
-/** All lists are in the order of time. */
+/** The restorable windows of an archive with its gaps and flushes. All lists are in time order. */
 export interface Timeline {
   readonly windows: readonly Window[];
   readonly gaps: readonly Gap[];
@@ -64,13 +64,16 @@ export function timelineOf(contents: Contents): Timeline {
   return { windows, gaps, marks: marksOf(contents, histories) };
 }
 
-/** The newest restorable moment at or before a time; null if there is none. */
+/** The newest restore point at or before a time; null if there is none. */
 export function momentAtOrBefore({ windows }: Timeline, atMs: number): number | null {
   const window = windows.findLast(({ fromMs }) => fromMs <= atMs);
   return window === undefined ? null : Math.min(window.toMs, atMs);
 }
 
-/** Two followers, or one before and after a failover, may have seen the same command. The first sighting counts. */
+/**
+ * The flush commands without duplicates. Two followers, or one before and after a failover, may have seen the same command, and the first
+ * sighting counts.
+ */
 export function marksOf({ summaries }: Contents, histories: Histories): Mark[] {
   const seen = new Map<string, Mark[]>();
   const sorted = summaries.flatMap(({ marks }) => marks).sort((a, b) => a.atMs - b.atMs);

@@ -9,7 +9,7 @@ import { count, type Shaped } from '../../../base/platform/json-shapes.js';
 import { identityShape } from '../../../replication/dataset/identity.js';
 
 export const PLAIN_VERSION = 1;
-/** Only the documents of encrypted data have it, so a release without encryption can read all others. */
+/** The format version of encrypted data. Only their documents have it, so a release without encryption can read all others. */
 export const ENCRYPTED_VERSION = 2;
 
 const text = v.string();
@@ -28,21 +28,21 @@ export type SlotRanges = Shaped<typeof pairs>;
 export type Position = Shaped<typeof position>;
 const position = v.object({ replid: text, offset: count });
 
-/** `name` is that of the master at the sentinels. */
+/** The servers that are backed up. `name` is the master's name at the sentinels. */
 export type SourceDescription = Shaped<typeof source>;
 const source = v.object({ kind: v.picklist(['server', 'sentinel', 'cluster']), name: v.nullable(text) });
 
-/** The first object of a place. All other documents carry its id. */
+/** The first object of a backup location. All other documents carry its id. */
 export type Archive = Shaped<typeof archive>;
 const archive = v.object({ archive: text, createdAtMs: count, source });
 
 /** An RDB file. The size and the checksum are those of the stored bytes. */
 export type SnapshotFile = Shaped<typeof snapshotFile>;
 const snapshotFile = v.object({
-  /** The name in the folder of the manifest. */
+  /** The file name in the manifest's directory. */
   name: v.pipe(text, v.regex(/^\w[\w.-]*$/)),
   sizeBytes: count,
-  /** A plain file has `sha256`, and an encrypted one `crc64`: that of RDB files, in their order of bytes. */
+  /** A plain file has `sha256`, and an encrypted one `crc64`: the CRC of RDB files, in their byte order. */
   sha256: v.optional(sha256),
   crc64: v.optional(text),
   recipients,
@@ -52,7 +52,7 @@ const snapshotFile = v.object({
   slots: v.nullable(pairs),
   /** For a file of a cluster without `slots`: the slots that its master owned. Releases before 0.6.0 wrote none. */
   ownedSlots: v.optional(pairs),
-  /** Unless the file was filtered, as its server counted when the snapshot had begun. Early releases wrote none. */
+  /** The number of keys, as the server counted them when the snapshot began, unless the file was filtered. Early releases wrote none. */
   keys: v.optional(count),
   /** True if a restore into the servers was incomplete, so keys may be missing. Early releases did not note it. */
   isMidRestore: v.optional(v.boolean()),
@@ -62,12 +62,12 @@ const snapshotFile = v.object({
 export type Origin = Shaped<typeof origin>;
 const origin = v.object({
   ...source.entries,
-  /** Equal in the backups of one deployment. */
+  /** The id of the deployment, which is equal in all its backups. */
   system: text,
   /** The retention with which the backup was taken. */
   keepMs: v.nullable(count),
   masters: texts,
-  /** Those of the masters, replicas and sentinels. One on loopback ends with `@` and the name of the machine. */
+  /** The addresses of the masters, replicas and sentinels. A loopback address ends with `@` and the name of the machine. */
   addresses: texts,
   /** The replication ids, run ids and node ids of the masters. */
   ids: texts,
@@ -78,7 +78,7 @@ const origin = v.object({
 /** The users and settings of a group of `vedette serve`. Texts are bytes. `isFromFile`: no command has changed it. */
 export type Access = Shaped<typeof accessShape>;
 export const accessShape = v.object({
-  /** `rules` are the words of ACL LIST. `lacksPasswords`: its hashes are left out, because the place is not encrypted. */
+  /** `rules` are the rules of ACL LIST. `lacksPasswords`: the user's hashes are left out, because the location is not encrypted. */
   users: v.array(
     v.object({ name: text, rules: texts, isFromFile: v.boolean(), lacksPasswords: v.boolean() }),
   ),
@@ -87,27 +87,27 @@ export const accessShape = v.object({
   overriddenUsers: texts,
 });
 
-/** `content` is {@link Access} as JSON; with `recipients` as a file of age in base64. */
+/** Stored users and settings. `content` is {@link Access} as JSON; with `recipients` it is encrypted with age, in base64. */
 export type AccessRecord = Shaped<typeof access>;
 const access = v.object({ id: text, recipients, content: text });
 
-/** Written after its files, so files without a manifest are no backup. */
+/** Describes one backup. It is written after its files, so files without a manifest are no backup. */
 export type Manifest = Shaped<typeof manifest>;
 const manifest = v.object({
   id: text,
-  /** The moment of the data; with several files that of the last one. */
+  /** The point in time of the data; with several files that of the last one. */
   atMs: count,
-  /** The files together have each key exactly once. False for the snapshot of one shard, which only a stream continues. */
+  /** The backup is complete: its files together have each key exactly once. False for the snapshot of one shard, which needs a stream. */
   isWhole: v.boolean(),
   files: v.array(snapshotFile),
   /** Early releases wrote none. */
   origin: v.optional(origin),
   access: v.optional(access),
-  /** That of the data in the files. */
+  /** The identity of the data in the files. */
   identity,
 });
 
-/** `master` is the address of the history's master. */
+/** A replication position with `master`, the address of that history's master. */
 export type MasterPosition = Shaped<typeof masterPosition>;
 const masterPosition = v.object({
   ...position.entries,
@@ -124,7 +124,7 @@ const fork = v.object({ ...masterPosition.entries, parent: text, atMs: count });
 export type StreamRange = Shaped<typeof range>;
 const range = v.object({ replid: text, from: count, to: count });
 
-/** Whole transactions of the stream in a segment. `arrivals` has ascending times, each with the offset that had arrived. */
+/** Complete transactions of the stream in a segment. `arrivals` has ascending times, each with the offset that had arrived. */
 export type Piece = Shaped<typeof piece>;
 const piece = v.object({
   ...range.entries,
@@ -160,7 +160,7 @@ const checkpoint = v.object({
   atMs: count,
   period: text,
   shards: v.array(shardState),
-  /** Only the first checkpoint of a period has it, and the last one of the period in each segment. */
+  /** The dataset's identity. Only the first checkpoint of a period has it, and the period's last one in each segment. */
   identity,
   silent: v.optional(silence),
   /** The id of the {@link AccessRecord} of this time. */
@@ -174,11 +174,11 @@ const mark = v.object({
   /** When the command arrived. A restore to the millisecond before has all earlier writes, and not this one. */
   atMs: count,
   command: v.picklist(['FLUSHALL', 'FLUSHDB']),
-  /** Null for FLUSHALL, and if the stream has not named its database yet. */
+  /** The flushed database; null for FLUSHALL, and if the stream has not named its database yet. */
   database: v.nullable(count),
 });
 
-/** A restore into the servers has set or deleted its marker. The data of the moments between the two are incomplete. */
+/** A restore into the servers has set or deleted its marker key. The data between those two times are incomplete. */
 export type RestoreMark = Shaped<typeof restoreMark>;
 const restoreMark = v.object({ atMs: count, isEnd: v.boolean() });
 
@@ -198,7 +198,7 @@ const span = v.object({
   fromMs: count,
   toMs: count,
   ends: v.array(masterPosition),
-  /** That at `toMs`, and that at the start of the period if the span has it. */
+  /** The dataset's identity at `toMs`, and that at the start of the period if the span includes it. */
   identity,
   firstIdentity: identity,
   silent: v.optional(silence),

@@ -1,4 +1,4 @@
-/** The datasets of a backup location, and the words for those that were lost. */
+/** The datasets of a backup location, and the descriptions of those that were lost. */
 import { shortId, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { counted } from '../../../base/text/format.js';
 import { hasCode } from '../errors.js';
@@ -10,9 +10,9 @@ import { formatMoment } from './overview.js';
 
 export interface ArchivedDataset {
   readonly identity: DatasetIdentity;
-  /** Its last restore point with keys. */
+  /** The dataset's last restore point with keys. */
   readonly lastMs: number;
-  /** Null if the archive does not tell. */
+  /** The number of keys; null if the archive does not record it. */
   readonly keyCount: number | null;
 }
 

@@ -1,4 +1,4 @@
-/** The moments that a place can restore, and the faults that show without reading its data. */
+/** The restore points of a backup location, and the faults that show without reading its data. */
 import { counted } from '../../../base/text/format.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { BackupError } from '../errors.js';
@@ -27,7 +27,7 @@ export const MID_RESTORE_TEXT =
   'was taken during an incomplete restore, so keys may be missing, and it replaces no complete backup. ' +
   'Finish that restore, or end it with `vedette restore --serve-incomplete` if the data are right';
 
-/** With the last restorable moment before it; null without one. A flush that blocks its master for long lies in a gap. */
+/** An event with the last restore point before it, or null. A flush that blocks its master for long lies in a gap. */
 type Placed<Event> = Event & { readonly beforeMs: number | null };
 export type Restore = Placed<RestoreMark>;
 export type Flush = Placed<Mark>;
@@ -82,7 +82,10 @@ function silencesOf({ summaries }: Contents): (Window & Silence)[] {
   );
 }
 
-/** A restore sets its marker several times, and two followers may have seen it. The first start and the first end count. */
+/**
+ * The starts and ends of restores. A restore sets its marker several times, and two followers may have seen it, so only the first start and
+ * the first end count.
+ */
 function restoresOf({ summaries }: Contents): RestoreMark[] {
   return summaries
     .flatMap(({ restores }) => restores ?? [])
@@ -90,7 +93,10 @@ function restoresOf({ summaries }: Contents): RestoreMark[] {
     .filter((mark, at, all) => mark.isEnd !== all[at - 1]?.isEnd);
 }
 
-/** The last sign counts. The snapshot of a shard without the marker is no sign, because the marker is in one shard only. */
+/**
+ * Whether the archive ends during an incomplete restore, by its latest evidence. The snapshot of a shard without the marker is no evidence,
+ * because the marker is in one shard only.
+ */
 function endsMidRestore({ manifests, summaries }: Contents): boolean {
   const flushes = summaries
     .flatMap(({ marks }) => marks)
@@ -102,12 +108,12 @@ function endsMidRestore({ manifests, summaries }: Contents): boolean {
   return [...flushes, ...backups, ...restores].sort((a, b) => a.atMs - b.atMs).at(-1)?.isEnd === false;
 }
 
-/** Early releases noted no keys. Those of small files are counted, so that an empty backup shows. */
+/** Counts the keys of small files from early releases, which recorded no count, so that an empty backup shows. */
 async function withKeys(place: Place, manifest: Manifest): Promise<Manifest> {
   const files = await inParallel(snapshotsOf(manifest), 1, async (file) => {
     if (file.keys !== undefined || file.sizeBytes > MOST_COUNTED_BYTES) return file;
     const counting = walkPart({ name: file.name, isChecked: true, read: () => readSnapshot(place, file) });
-    // A verification tells what is wrong with a file that cannot be counted.
+    // Ignore a file that cannot be counted. A verification reports what is wrong with it.
     const isFault = (error: unknown): boolean =>
       error instanceof BackupError || error instanceof RestoreError;
     return await counting.then(
@@ -118,21 +124,24 @@ async function withKeys(place: Place, manifest: Manifest): Promise<Manifest> {
   return { ...manifest, files };
 }
 
-/** Null if the number is not known. */
+/** The number of keys in a backup; null if it is not known. */
 export function keysOf({ files }: Manifest): number | null {
   return files.some(({ keys }) => keys === undefined)
     ? null
     : files.reduce((sum, { keys = 0 }) => sum + keys, 0);
 }
 
-/** Tells of the slots of a cluster that are in none of the ranges; null if there are none. @param parts null for all slots */
+/**
+ * Describes the slots of a cluster that are in none of the ranges; null if there are none.
+ * @param parts null for all slots
+ */
 export function unownedSlotsText(parts: readonly (SlotRanges | null)[]): string | null {
   if (parts.includes(null)) return null;
   const count = SLOT_COUNT - slotSetOf(parts.flatMap((slots) => slots ?? [])).size;
   return count === 0 ? null : `lacks ${counted(count, 'slot')} without a master`;
 }
 
-/** For a backup of {@link suddenlyEmpty}. */
+/** The warning for a backup that {@link suddenlyEmpty} has found. */
 export function emptyText(manifest: Manifest): string {
   return keysOf(manifest) === 0 ? 'empty' : 'empty in a shard';
 }
@@ -157,7 +166,7 @@ export function suddenlyEmpty(manifests: readonly Manifest[]): Manifest[] {
   });
 }
 
-/** The backups that are of another system than the one before them, as far as anything shows. */
+/** The backups that appear to be from another deployment than the one before them. */
 export function sourceChanges({
   manifests,
 }: Pick<Contents, 'manifests'>): { atMs: number; master: string }[] {
@@ -166,13 +175,13 @@ export function sourceChanges({
     .map(({ atMs, origin }) => ({ atMs, master: origin?.masters.join(', ') ?? 'an unknown server' }));
 }
 
-/** The last moment of the stream if it is later than all restorable moments; otherwise null. */
+/** The time at which the stream ends, if that is after all restore points; otherwise null. */
 export function unreachableUntilMs({ summaries }: Contents, windows: readonly Window[]): number | null {
   const lastMs = summaries.flatMap(({ spans }) => spans).reduce((last, { toMs }) => Math.max(last, toMs), 0);
   return lastMs > (windows.at(-1)?.toMs ?? 0) ? lastMs : null;
 }
 
-/** In UTC, in a form that `--until` takes. */
+/** Formats a time in UTC, in a form that `--until` accepts. */
 export function formatMoment(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }

@@ -1,4 +1,4 @@
-/** Reads every object of a place, decodes every snapshot, and replays the stream after each of them. */
+/** Reads every object of a backup location, decodes every snapshot, and replays the stream after each of them. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { BackupError } from '../errors.js';
 import { decodeAccess, findAccess } from '../format/access.js';
@@ -80,7 +80,7 @@ export class Verification {
     }
   }
 
-  /** With private keys, data that need another key are a problem. */
+  /** Whether encrypted data are skipped, because no private key was given. With private keys, data that need another key are a problem. */
   private skips(data: Pick<StoredSnapshot, 'recipients'>): boolean {
     const isSkipped = this.place.decryptor === undefined && !canRead(this.place, data);
     this.lacksKeys ||= isSkipped;

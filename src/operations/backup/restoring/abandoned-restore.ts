@@ -1,4 +1,4 @@
-/** Ends the incomplete restores of a target without their backups. */
+/** Ends a target's incomplete restores without using their backups. */
 import type { Platform } from '../../../base/platform/platform.js';
 import { isWholeDataset, type TargetMark } from '../../../instance/migration/restore-marks.js';
 import { MARKER_KEY } from '../format/restore-marker.js';

@@ -12,7 +12,7 @@ export interface AccessChange {
   readonly name: string;
   /** The rules for ACL SETUSER, or the value. */
   readonly words: Words;
-  /** `target`: only the target has it. */
+  /** Where the entry comes from. `target`: only the target has it. */
   readonly origin: 'command' | 'file' | 'target';
   readonly needsPassword?: boolean;
 }
@@ -22,7 +22,7 @@ export interface AccessReport {
   readonly left: readonly { readonly changes: readonly AccessChange[]; readonly reason: string }[];
 }
 
-/** The user default keeps the passwords of its group. */
+/** The rules that reset a user's permissions but not its passwords, because the user `default` keeps those of its group. */
 const RESET_RIGHTS = ['resetkeys', 'resetchannels', 'clearselectors', '-@all'];
 
 export function differences(
@@ -66,8 +66,8 @@ export function differences(
 }
 
 /**
- * The changes that need no request, because they cannot undo a decision of the target. Removing a line from `--config` is such a
- * decision too, and leaves no trace.
+ * The changes that need no explicit option, because they cannot undo a decision made at the target. Removing a line from `--config` is such
+ * a decision too, and leaves no trace.
  */
 export function unasked(
   all: readonly AccessChange[],

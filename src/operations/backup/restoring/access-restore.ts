@@ -14,7 +14,10 @@ import { itemsOf, type TargetLink } from './target-link.js';
 
 const SUBJECT = 'the users and settings';
 
-/** Null if the restore goes on without them. Their loss must not cost the data. @throws RestoreError, BackupError */
+/**
+ * The users and settings to restore; null if the restore continues without them, because their loss must not cost the data.
+ * @throws RestoreError, BackupError
+ */
 export async function wantedAccess(
   { readAccess }: Dataset,
   { access, pattern }: RestoreRequest,
@@ -39,7 +42,7 @@ export async function wantedAccess(
   }
 }
 
-/** Its methods throw RestoreError. */
+/** Restores users and settings. Its methods throw RestoreError. */
 export class AccessRestore {
   report: AccessReport = { made: [], left: [] };
   private hasSent = false;
@@ -75,7 +78,10 @@ export class AccessRestore {
       unfit(`${SUBJECT} cannot be replaced: ${this.report.left[0].reason}`);
   }
 
-  /** The group may have got changes while the data were sent. After a failover they may be this restore's own. */
+  /**
+   * Plans again and applies the changes, because the group may have changed while the data were sent. After a failover those changes may be
+   * this restore's own.
+   */
   async write(master: Master): Promise<void> {
     if (!this.hasSent) await this.check(master);
     this.hasSent = true;
@@ -85,7 +91,7 @@ export class AccessRestore {
     );
   }
 
-  /** Comes last, because it may take rights that the restore needs. */
+  /** Updates the user of this restore. That comes last, because it may remove permissions that the restore needs. */
   writeOwnLogin({ link }: Master): Promise<void> {
     return commit(
       link,
@@ -98,7 +104,7 @@ export class AccessRestore {
   }
 }
 
-/** The settings share a command, because the server judges some of them together. */
+/** The commands for the changes. The settings share one, because the server validates some of them together. */
 function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]; words: Words }[] {
   const settings = changes.filter(({ kind }) => kind === 'setting');
   const users = changes
@@ -117,7 +123,7 @@ function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]
   ];
 }
 
-/** A server checks the user's rights and the group's rules when it queues a command. */
+/** Finds the changes that the target would refuse. A server checks permissions and the group's rules when it queues a command. */
 async function refusals(link: TargetLink, changes: readonly AccessChange[]): Promise<AccessReport['left']> {
   if (changes.length === 0) return [];
   const reasonOf = (text: string): string => {
@@ -125,7 +131,7 @@ async function refusals(link: TargetLink, changes: readonly AccessChange[]): Pro
     if (error.code === 'UNAVAILABLE') throw error;
     return error.message;
   };
-  // Outside of a transaction these commands only show the rights to them.
+  // Outside a transaction these commands only reveal whether the user may run them.
   for (const reply of await link.askAll([['DISCARD'], ['EXEC']]))
     if (reply.type === 'error' && !reply.text.includes('without MULTI'))
       return [{ changes, reason: reasonOf(reply.text) }];

@@ -1,4 +1,4 @@
-/** A place of backups as the source of a restore. It gives the wanted moment exactly, or refuses. */
+/** A backup location as the source of a restore. It provides exactly the requested point in time, or refuses. */
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
@@ -32,15 +32,15 @@ import type { Dataset, Part, Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { ReplayedServer } from './replayed-server.js';
 
-/** A follower is at most five seconds behind. A restore to a younger moment waits for it. */
+/** A follower is at most five seconds behind. A restore to a more recent time waits this long for it. */
 const FOLLOWER_WAIT_MS = 10_000;
 const FOLLOWER_POLL_MS = 500;
 
 type Warn = (text: string) => void;
 
 /**
- * Its methods throw BackupError and RestoreError.
- * @param isHolding retention spares the snapshots of a moment until the source is closed
+ * Creates the source. Its methods throw BackupError and RestoreError.
+ * @param isHolding retention keeps the snapshots of the restore point until the source is closed
  */
 export function archiveSource(platform: Platform, place: Place, warn: Warn, isHolding = false): Source {
   let mayExpire = false;
@@ -75,7 +75,7 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       const unowned = unownedSlotsText(plan.parts.map((part) => part.slots ?? part.snapshot.slots));
       if (unowned !== null && plan.silent === undefined) warn(`This restore point ${unowned}.`);
       const parts = needed.map((part) => partOf(platform, place, part, plan.atMs, warn));
-      // Only the files of a whole backup of a cluster have slots. A stream may delete the marker of other files.
+      // Only the files of a complete cluster backup have slots. A stream may delete the marker of other files.
       const isMidRestore = plan.parts.some(
         ({ snapshot }) => snapshot.slots !== null && snapshot.isMidRestore,
       );
@@ -111,7 +111,7 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
   };
 }
 
-/** Only the stream of the marker's shard shows that a whole restore was incomplete. */
+/** Whether a part is needed for the wanted slots. Only the stream of the marker's shard shows that a full restore was incomplete. */
 function isNeededFor({ slots, snapshot, steps }: PlanPart, wanted: SlotSet): boolean {
   const ranges = slots ?? snapshot.slots;
   if (ranges === null) return true;
@@ -165,7 +165,7 @@ async function catalogUntil(
   }
 }
 
-/** Refuses a plan for an earlier moment than the wanted one, unless that is the choice of a backup without a stream. */
+/** Refuses a plan for an earlier time than the requested one, unless it selects a backup without a stream. */
 function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: number | null, warn: Warn): void {
   if (atMs === untilMs) return;
   const refuse = (reason: string, afterMs?: number): never => {

@@ -31,7 +31,10 @@ export class Attempts {
     }
   }
 
-  /** Closes the masters of each attempt. @param onFailure gets the error of a last attempt */
+  /**
+   * Runs the writes with retries, and closes the masters of each attempt.
+   * @param onFailure receives the error of the last attempt
+   */
   async run<Result>(
     first: Masters,
     write: (masters: Masters) => Promise<Result>,

@@ -1,4 +1,4 @@
-/** The data of one moment as snapshots, whatever their source, and the walk over their keys. */
+/** The data at one point in time as snapshots, whatever their source, and the iteration over their keys. */
 import { RdbError } from '../../../data/rdb/errors.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { rangeMatchesGlob } from '../../../base/resp/glob.js';
@@ -15,22 +15,22 @@ import type { DatasetIdentity, DatasetLabel } from '../../../replication/dataset
 import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';
 
-/** One snapshot. */
+/** One snapshot of a dataset. */
 export interface Part {
-  /** For errors. */
+  /** The snapshot's name in errors. */
   readonly name: string;
-  /** 1 for each slot whose keys count; null: all keys count. */
+  /** 1 for each slot whose keys are used; null if all keys are. */
   readonly slots: SlotSet | null;
-  /** Whether {@link read} finds damage by itself, so that the snapshot's own checksum is not needed. */
+  /** Whether {@link read} detects corruption by itself, so that the snapshot's own checksum is not needed. */
   readonly isChecked: boolean;
   /** May be called several times. Fails at the latest after the last chunk if the bytes are wrong. */
   read(): AsyncIterable<Buffer>;
 }
 
 export interface Dataset {
-  /** Equal for two datasets of one source and moment only if they have the same data. */
+  /** Equal for two datasets of one source and point in time only if they have the same data. */
   readonly identity: string;
-  /** The moment of the data; null if it is not known. */
+  /** The point in time of the data; null if it is not known. */
   readonly timeMs: number | null;
   /** Two parts may share a slot that was moving. If both have a key, the earlier part counts. */
   readonly parts: readonly Part[];
@@ -38,23 +38,23 @@ export interface Dataset {
   readonly isMidRestore?: boolean;
   /** The dataset and the branch of the data, if they are from a group. */
   readonly label?: DatasetLabel | null;
-  /** The lost data that the location has at other moments, oldest first. */
+  /** The lost data that the location has at other restore points, oldest first. */
   readonly losses?: readonly Loss[];
-  /** The last restore point before this moment that is known to have keys, or that a flush follows. */
+  /** The last earlier restore point that is known to have keys, or that a flush follows. */
   readonly earlierMs?: number;
-  /** Notes in the location that a loss is restored, if the target is the deployment that is backed up there. */
+  /** Records in the location that lost data are restored, if the target is the deployment that is backed up there. */
   readonly settle?: (loss: Loss, target: DatasetIdentity) => Promise<void>;
-  /** Says which of the wanted slots were not archived up to this moment. `isAcceptable`: it is the latest that there is of them. */
+  /** Says which of the wanted slots were not archived up to this time. `isAcceptable`: their data are the latest that exist. */
   readonly silence?: { readonly text: string; readonly isAcceptable: boolean };
   /** Reads the users and settings of a group. @throws BackupError */
   readonly readAccess?: () => Promise<Access>;
 }
 
-/** A file or a place of backups. */
+/** An RDB file or a backup location. */
 export interface Source {
   readonly name: string;
   /**
-   * @param untilMs null for the newest moment
+   * @param untilMs null for the newest restore point
    * @param slots parts without any of these slots may be left out
    */
   open(untilMs: number | null, slots?: SlotSet): Promise<Dataset>;
@@ -63,7 +63,7 @@ export interface Source {
 }
 
 export interface Selection {
-  /** Bytes; null for all keys and the functions. */
+  /** A glob pattern as bytes; null for all keys and the functions. */
   readonly pattern: string | null;
   readonly slots?: SlotSet;
   /** Keys that expire before this time are left out. */
@@ -93,7 +93,11 @@ export class Contents {
   hasMarker = false;
 }
 
-/** Passes the selected keys to a visitor. @param contents grows during the walk @throws RestoreError */
+/**
+ * Passes the selected keys to a visitor.
+ * @param contents grows during the walk
+ * @throws RestoreError
+ */
 export async function walk(
   dataset: Pick<Dataset, 'parts' | 'isMidRestore'>,
   selection: Selection,

@@ -1,4 +1,4 @@
-/** Writes a dataset as one RDB file, in the oldest version that holds its types. The file appears only when it is whole. */
+/** Writes a dataset as one RDB file, in the oldest version that holds its types. The file appears only when it is complete. */
 import { dirname } from 'node:path';
 import { RawWriter } from '../../../engine/persistence/rdb/raw-writer.js';
 import { writeFunction } from '../../../engine/persistence/rdb/writer.js';
@@ -65,7 +65,7 @@ export async function restoreToFile(
   return { timeMs: dataset.timeMs, contents, targets: [path], replacedKeys: 0, isRepeated: false };
 }
 
-/** @param write null only tries whether a file can be made there */
+/** @param write null only tests whether a file can be created there */
 async function publish(
   platform: StoragePlatform,
   name: string,

@@ -1,6 +1,6 @@
 /**
- * Carries values that Vedette cannot decode, such as those of modules, through a replay. Each is replaced by a string that names
- * it. So the commands for keys of any type work on it: DEL, RENAME, EXPIRE and the like.
+ * Carries values that Vedette cannot decode, such as those of modules, through a replay. Each is replaced by a placeholder string, so that
+ * commands for keys of any type work on it: DEL, RENAME, EXPIRE and the like.
  */
 import { ValueTypeCode } from '../../../data/rdb/format.js';
 import { rewritten } from '../rewriting.js';
@@ -12,7 +12,7 @@ const onModuleAux = (): void => undefined;
 export class ForeignValues {
   private readonly values: { readonly type: ValueTypeCode; readonly bytes: Buffer }[] = [];
 
-  /** @param prefix begins the strings; random, so that no other value has it */
+  /** @param prefix the start of each placeholder; random, so that no other value has it */
   constructor(private readonly prefix: string) {}
 
   takeFrom(snapshot: AsyncIterable<Buffer>): AsyncIterable<Buffer> {

@@ -18,10 +18,13 @@ import type { Masters } from './masters.js';
 const LONGEST_PLAIN_BYTES = 4096;
 const PAIRS_PER_COMMAND = 100;
 
-/** A server answers nobody while it decodes a payload. */
+/** The limit for a string that is sent with RESTORE, because a server blocks while it decodes a payload. */
 const LONGEST_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
 
-/** SET and MSET spare both sides the checksum. Strings of a middle length stay compressed in a payload. */
+/**
+ * Whether a string is sent with SET or MSET, which spare both sides the checksum. Strings of medium length stay compressed in a RESTORE
+ * payload.
+ */
 export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
   return (
     type === ValueTypeCode.String &&
@@ -82,7 +85,7 @@ export class Pipeline {
     this.pairCount++;
   }
 
-  /** @param count the number of all words */
+  /** @param count the number of arguments, including the command name */
   begin(count: number, name: string, { bytes, start, end }: ByteRange): CommandWriter {
     this.link.commandCount++;
     return this.link.output.begin(count).text(name).bytes(bytes, start, end);

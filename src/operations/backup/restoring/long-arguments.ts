@@ -1,7 +1,7 @@
 /** Sends a command with an argument above `proto-max-bulk-len` as a script, which gets the argument in pieces and joins them. Pure. */
 import type { Words } from '../taking/servers.js';
 
-/** Each word of the command is its number of pieces, and then these. */
+/** The script gets each argument of the command as its number of pieces, followed by the pieces. */
 const JOINING_SCRIPT =
   'local words, at = {}, 1 ' +
   'while at <= #ARGV do ' +

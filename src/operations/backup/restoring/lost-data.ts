@@ -1,4 +1,4 @@
-/** Keeps a restore from taking the successor of lost data for those data. Pure. */
+/** Keeps a restore from silently using the data that replaced lost data, when the lost data are wanted. Pure. */
 import type { SlotSet } from '../../../cluster/view/slots.js';
 import { overlap, type Loss } from '../format/lineage.js';
 import { describeLost, lossWarning, optionsFor } from '../listing/datasets.js';
@@ -34,18 +34,18 @@ export function checkLosses(
       `the latest restore point has no keys. To restore earlier ones, use --until ${formatMoment(dataset.earlierMs)}. ` +
         `To restore it anyway, use --until ${formatMoment(timeMs)}.`,
     );
-  // The servers of a stock source show no history after each restart, so only the last of those is named.
+  // A stock source shows no common history after each restart, so only the last of those possible losses is named.
   const open = earlier.filter((loss) => !loss.isSettled && (loss.relation !== 'unknown' || loss === last));
   if (untilMs === null) for (const loss of open) observer.onWarning(lossWarning(loss));
 }
 
 /**
- * The loss that a restore of these slots repairs, unless it is told a time. Archiving goes on after a shard was emptied, so the
- * latest restore point lacks the very keys that are wanted.
+ * The data loss that a restore of these slots repairs, unless it is given a time. Archiving continues after a shard was emptied, so the
+ * latest restore point lacks exactly the wanted keys.
  * @throws RestoreError if it is unknown whether the shard has lost its data
  */
 export function lossToRepair(latest: Dataset, wanted: SlotSet): Loss | undefined {
-  // The slots of intact shards must not go back in time unasked.
+  // The slots of intact shards must not go back in time unless the operator asks for that.
   const loss = lossesIn(latest, wanted).findLast(
     (each) => !each.isSettled && wanted.isSubsetOf(lostSlots(each)),
   );

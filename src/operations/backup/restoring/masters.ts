@@ -23,16 +23,19 @@ const FREEING_LIMIT_MS = 60_000;
 export interface Master {
   readonly address: HostAndPort;
   readonly link: TargetLink;
-  /** A slot that it owns; -1 without one. */
+  /** A slot that the master owns; -1 without one. */
   readonly slot: number;
   /** INFO at the time of the connection. */
   readonly info: InfoFields;
-  /** Its incomplete restores. The link may use their keys. */
+  /** The master's incomplete restores. The link may use their keys. */
   marks: readonly TargetMark[];
 }
 
 export class Masters {
-  /** In a cluster also the masters without slots, because they keep functions. For a target with slots only the owners of these. */
+  /**
+   * The masters. In a cluster this includes those without slots, because they keep functions. For a restore of some slots it is only their
+   * owners.
+   */
   readonly all: Master[] = [];
 
   /** @param indexBySlot for each slot, the index of its master in {@link all} */
@@ -44,7 +47,7 @@ export class Masters {
   /** @throws RestoreError */
   static async open(finder: MasterFinder, target: RestoreTarget): Promise<Masters> {
     const states = ownersAmong(await finder.read().catch(unavailable), target.slots);
-    // A backup takes a named replica for its master. A restore writes only where it is told to.
+    // A backup accepts a named replica in place of its master, but a restore writes only to the given address.
     if (target.mode === 'server' && !sameAddress(states[0].address, target.seeds[0]))
       throw new RestoreError(
         'REFUSED',
@@ -58,7 +61,7 @@ export class Masters {
         const master: Master = { address, link, slot: masters.indexBySlot.indexOf(index), info, marks: [] };
         masters.all.push(master);
         for (const [name, value] of await link.info()) info.set(name, value);
-        // The restore's marks would reach only one shard, and its batches span slots.
+        // Refuse a cluster proxy: the restore's marks would reach only one shard, and its batches span slots.
         if (info.has('proxied_masters'))
           throw new RestoreError(
             'REFUSED',
@@ -80,7 +83,7 @@ export class Masters {
     return this.finder.description.kind === 'cluster';
   }
 
-  /** At the time of the connections, and without slots. */
+  /** The target's dataset identity at the time of the connections, without slots. */
   get identity(): DatasetIdentity {
     return joinShards(this.all.map(({ info }) => identityInInfo(info)));
   }
@@ -89,7 +92,7 @@ export class Masters {
     return this.all[this.indexBySlot[keySlot(key)]].link;
   }
 
-  /** Runs a step on all masters at the same time. Fails only when all have ended it, so that no link is in use then. */
+  /** Runs a step on all masters concurrently. It fails only after all have finished, so that no link is still in use. */
   async each<Result>(step: (master: Master) => Promise<Result>): Promise<Result[]> {
     const steps = this.all.map(step);
     await Promise.allSettled(steps);
@@ -120,11 +123,11 @@ export function unavailable(error: unknown): never {
   throw hasCode(error, 'SOURCE') ? new RestoreError('UNAVAILABLE', error.message) : error;
 }
 
-/** A proxy keeps the connection over a failover, so only the server behind it can tell of one. */
+/** Checks that no failover has happened. A proxy keeps the connection across one, so only the server behind it can reveal it. */
 export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'info'>): Promise<void> {
   const now = await link.info('server', 'replication');
   const isSame = (field: string): boolean => now.get(field) === info.get(field);
-  // A master takes a new id without a fork when it makes or frees its backlog.
+  // A master gets a new replication id without a fork when it creates or frees its backlog.
   const hasForked = !isSame('master_replid') && now.get('second_repl_offset') !== '-1';
   if (!isSame('run_id') || now.get('role') === 'slave' || hasForked)
     throw new RestoreError(
@@ -133,7 +136,7 @@ export async function expectSameHistory({ link, info }: Pick<Master, 'link' | 'i
     );
 }
 
-/** Deleted keys count against maxmemory until they are freed. */
+/** Waits until deleted keys are freed, because they count against maxmemory until then. */
 export async function untilFreed(
   { clock, timers }: Pick<Platform, 'clock' | 'timers'>,
   { link, info }: Pick<Master, 'link' | 'info'>,

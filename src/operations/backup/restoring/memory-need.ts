@@ -4,7 +4,7 @@ import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js'
 import { ValueTypeCode } from '../../../data/rdb/format.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 
-/** The things that are counted for each slot. */
+/** The quantities that are counted for each slot. */
 const enum Counted {
   Bytes,
   Rounding,
@@ -16,7 +16,7 @@ const enum Counted {
   Length,
 }
 
-/** The bytes for each counted thing, as `used_memory` grows in Vedette, Redis 7.0, Redis 8.8 and Valkey 9.1. */
+/** The bytes for each cost item, by the growth of `used_memory` in Vedette, Redis 7.0, Redis 8.8 and Valkey 9.1. */
 const COSTS = {
   vedette: [1.03, 0, 30, 13, 29, 32, 55],
   classic: [1, 1, 64, 40, 52, 52, 100],
@@ -24,7 +24,7 @@ const COSTS = {
   valkey: [1, 1, 30, 18, 20, 24, 57],
 } as const;
 
-/** By default, servers pack a collection of so many short elements. */
+/** By default, servers use a compact encoding for a collection of up to this many short elements. */
 const MOST_PACKED_ITEMS = 128;
 const LONGEST_PACKED_BYTES = 64;
 
@@ -68,7 +68,7 @@ function elementsOf(type: ValueTypeCode): Counted | null {
   return isHash ? Counted.Fields : null;
 }
 
-/** jemalloc has four sizes for each doubling. */
+/** The bytes that an allocation is rounded up by. jemalloc has four size classes for each doubling. */
 function roundingOf(bytes: number): number {
   const step = Math.max(8, 2 ** (29 - Math.clz32(bytes + 3)));
   return Math.ceil((bytes + 4) / step) * step - bytes;

@@ -1,6 +1,6 @@
 /**
- * Sends the entries of a dataset without overwriting a key, while clients write. Each key appears at once and whole: a value
- * that needs several commands is built under a staging key of its slot, and then renamed.
+ * Sends the entries of a dataset without overwriting a key, while clients write. Each key appears atomically: a value that needs several
+ * commands is built under a staging key of its slot, and then renamed.
  */
 import type { ByteRange } from '../../../base/resp/byte-range.js';
 import type { BytesSet } from '../../../base/resp/bytes-map.js';

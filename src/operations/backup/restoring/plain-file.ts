@@ -11,10 +11,13 @@ import { SLOT_COUNT, slotOfRange } from '../../../base/resp/key-slot.js';
 import { walkPart, type Part, type Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 
-/** The search for repeated keys reads the files again for each so many keys, which bounds its memory. */
+/** The search for duplicate keys rereads the files for each batch of this many keys, which bounds its memory. */
 const KEYS_AT_ONCE = 2_000_000;
 
-/** @param paths `-` is standard input @param pattern only keys that match it must differ between the files */
+/**
+ * @param paths `-` is standard input
+ * @param pattern only keys that match it must be unique across the files
+ */
 export function plainFiles(
   platform: StoragePlatform,
   paths: readonly string[],
@@ -64,7 +67,9 @@ async function partOf({ disk, storage }: StoragePlatform, path: string): Promise
   return { name, version, slots: null, isChecked: false, read };
 }
 
-/** Only the keys of slots that several files have are compared. The files of a cluster have few of them. */
+/**
+ * Refuses keys that are in several files. Only slots that several files have are compared, and the files of a cluster have few of those.
+ */
 async function refuseRepetitions(parts: readonly Part[], pattern: string | null): Promise<void> {
   const slotOf = ({ key }: RawEntry): number => slotOfRange(key.bytes, key.start, key.end);
   const walk = (part: Part, onEntry: (entry: RawEntry) => void) => walkPart(part, onEntry, pattern);

@@ -31,7 +31,7 @@ import { RestoreError } from './errors.js';
 import { ForeignValues } from './foreign-values.js';
 import { replayedCommands } from './stream-commands.js';
 
-/** A backup does not tell the `databases` of its server. */
+/** A generous number of databases, because a backup does not record the `databases` of its server. */
 const DATABASES = 1024;
 const KEYS_PER_STEP = 64;
 const CHUNK_BYTES = 256 * 1024;
@@ -48,8 +48,8 @@ export class ReplayedServer {
   private readonly uniqueText: string;
 
   /**
-   * @param name that of the snapshot, for errors
-   * @param timeMs the clock stands still at this time
+   * @param name the name of the snapshot, for errors
+   * @param timeMs the time at which the server's clock is frozen
    */
   constructor(
     private readonly name: string,
@@ -103,7 +103,10 @@ export class ReplayedServer {
     this.errorCount = 0;
   }
 
-  /** A transaction without its end is left out. @throws RestoreError */
+  /**
+   * Applies a replication stream. An unfinished transaction is left out.
+   * @throws RestoreError
+   */
   async apply(stream: AsyncIterable<Buffer>): Promise<void> {
     const { replay } = this;
     const commands = new CommandReader();

@@ -8,7 +8,7 @@ import { expectSameHistory, type Master } from './masters.js';
 import { textOf } from './target-link.js';
 
 const ROUND_MS = 1000;
-/** The wait goes on while a replica makes progress. A replica that takes a whole copy shows none until it has loaded it. */
+/** The wait continues while a replica makes progress. A replica in a full resynchronization shows none until it has loaded the data. */
 const PATIENCE_MS = 30_000;
 const COPY_PATIENCE_MS = 10 * 60_000;
 

@@ -5,9 +5,9 @@ import type { Contents, Source } from './dataset.js';
 
 export interface RestoreRequest {
   readonly source: Source;
-  /** Null for the newest moment. */
+  /** The point in time to restore; null for the newest restore point. */
   readonly untilMs: number | null;
-  /** Bytes. Only keys that match it are restored, and only they count as the target's data. */
+  /** A glob pattern as bytes. Only matching keys are restored, and only they count as the target's data. */
   readonly pattern: string | null;
   /** Only the keys of these slots are restored. */
   readonly slots?: SlotSet;
@@ -15,7 +15,7 @@ export interface RestoreRequest {
   readonly isDryRun: boolean;
   /** Data that were backed up during an incomplete restore are taken as they are. */
   readonly allowsIncomplete?: boolean;
-  /** For users and settings. Without it, only a group without changes of its own gets them. */
+  /** What to do with users and settings. By default they are restored only into a group that has not changed its own. */
   readonly access?: 'replace' | 'skip';
 }
 
@@ -34,7 +34,7 @@ export interface RestoreResult {
   readonly replacedKeys: number;
   /** Only for a restore of slots: the keys of the backup that the target had already, and that it keeps. */
   readonly keptKeys?: number;
-  /** The target had a part of the same restore. */
+  /** The target already had part of the same restore. */
   readonly isRepeated: boolean;
   readonly access?: AccessReport;
 }

@@ -45,7 +45,7 @@ const MARKER_WAIT_MS = 1000;
 
 interface Marker {
   readonly text: string;
-  /** It is that of another restore, whose missing keys this one does not bring. */
+  /** The marker belongs to another restore, whose missing keys this one does not bring, so it stays. */
   readonly stays: boolean;
 }
 
@@ -173,21 +173,21 @@ export class ServerRestore {
     });
   }
 
-  /** The moment comes first, so that a later run can read it. */
+  /** The value of the marker key. The point in time comes first, so that a later run can read it. */
   private markerOf({ timeMs, identity }: Pick<Dataset, 'timeMs' | 'identity'>): string {
     const { source, pattern } = this.request;
     return `${timeMs ?? '-'} ${this.platform.hash.sha256Hex(encodeURI(JSON.stringify([source.name, pattern])))} ${identity}`;
   }
 
-  /** Ends the marker of a restore of some keys. Empty for a restore of all keys, which ends every other restore. */
+  /** The suffix of the marker for a restore of some keys. Empty for a restore of all keys, which supersedes every other restore. */
   private get patternSuffix(): string {
     const { pattern } = this.request;
     return pattern === null ? '' : ` ${this.platform.hash.sha256Hex(encodeURI(pattern))}`;
   }
 
   /**
-   * An interrupted restore keeps its moment, if the place still has it. The newest moment moves on, and has the half-restored
-   * data if the target is backed up to the same place.
+   * Opens the dataset. An interrupted restore keeps its point in time, if the location still has it. The newest restore point moves on, and
+   * contains the half-restored data if the target is backed up to the same location.
    */
   private async openDataset(marker: string): Promise<Dataset> {
     const { source, untilMs } = this.request;
@@ -218,7 +218,7 @@ export class ServerRestore {
       await masters.each(({ link }) => scanKeys(link, pattern, (keys) => checkKeys(link, keys)));
   }
 
-  /** The marker of an interrupted restore is no data. */
+  /** The target's current data, without the marker of an interrupted restore. */
   private async presentData(masters: Masters): Promise<PresentData> {
     const { pattern } = this.request;
     let keys = pattern === null && (await readMarker(masters)) !== '' ? -1 : 0;
@@ -231,7 +231,10 @@ export class ServerRestore {
     return { keys, libraries: libraries.reduce((a, b) => Math.max(a, b)) };
   }
 
-  /** The keys of a master that has served clients may be theirs, even if an interrupted restore has left its marker. */
+  /**
+   * Refuses masters that have served clients and have keys. The keys may be the clients', even if an interrupted restore has left its
+   * marker.
+   */
   private async expectEmpty(served: readonly Master[]): Promise<void> {
     const { pattern } = this.request;
     let keys = 0;
@@ -242,7 +245,7 @@ export class ServerRestore {
     refuseData({ keys, libraries: 0 }, pattern);
   }
 
-  /** An eviction or a flush may have taken the marker too. Resolves to whether the target has one. */
+  /** Sets the marker again, because an eviction or a flush may have removed it. Resolves to whether the target has one. */
   private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
     try {
       return await closing(await Masters.open(finder, this.target), async (masters) => {
@@ -326,7 +329,7 @@ export class ServerRestore {
       if (pattern === null) for (const { link } of masters.all) await this.replaceFunctions(link, contents);
     };
     if (!replaces) {
-      // The marker comes first, so that a repetition knows the functions as its own.
+      // The marker comes first, so that a repeated restore recognizes the functions as its own.
       await setMarker();
       this.hasWritten = true;
       return await setFunctions();
@@ -365,7 +368,10 @@ export class ServerRestore {
   }
 }
 
-/** Tells a group that its data are being replaced, so that its later backups do not pass for successors of the earlier ones. */
+/**
+ * Starts a new dataset branch in a group whose data are being replaced, so that its later backups are not mistaken for successors of the
+ * earlier ones.
+ */
 async function startBranch(masters: Masters, branch: string | undefined, { label }: Dataset): Promise<void> {
   if (branch === undefined) return;
   const origin = label === undefined || label === null ? [] : [label.id, label.branch.id];
@@ -376,7 +382,10 @@ async function startBranch(masters: Masters, branch: string | undefined, { label
   });
 }
 
-/** A branch ends the wait of a group for its data. So it comes last there, and a restore that is given up leaves the group waiting. */
+/**
+ * Whether the group is waiting for its data. A new branch ends that wait, so it is started last, and an abandoned restore leaves the group
+ * waiting.
+ */
 function isWithheld({ all }: Masters): boolean {
   return all.some(({ info }) => info.get('dataset_withheld') === '1');
 }
@@ -385,7 +394,7 @@ function isFault(error: unknown): error is RestoreError | BackupError {
   return error instanceof RestoreError || error instanceof BackupError;
 }
 
-/** Empty without a marker. */
+/** The value of the marker key; empty without one. */
 async function readMarker(masters: Masters): Promise<string> {
   return textOf(await masters.linkOf(MARKER_KEY).call('GET', MARKER_KEY));
 }

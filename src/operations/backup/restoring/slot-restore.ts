@@ -140,14 +140,14 @@ export class SlotRestore {
     return await source.open(loss.lastMs, this.slots);
   }
 
-  /** Afterwards a restore of these slots takes the latest restore point again. */
+  /** Records that the loss is repaired. A later restore of these slots then uses the latest restore point again. */
   private async settle(masters: Masters, { losses = [], timeMs, settle }: Dataset): Promise<void> {
     const loss = losses.find((each) => each.lastMs === timeMs && lostSlots(each).isSubsetOf(this.slots));
     if (loss !== undefined && this.request.pattern === null) await settle?.(loss, masters.identity);
   }
 
   private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
-    // Only the values that need several commands have added some so far.
+    // So far only values that need several commands have added to the needed commands.
     if (needs.commands.size > 0) needs.addCommand('RENAMENX', SOME_KEY, SOME_KEY);
     if (needs.contents.functions.size > 0) needs.addCommand('FUNCTION', 'RESTORE', '');
     needs.addCommand('SET', SOME_KEY, '');

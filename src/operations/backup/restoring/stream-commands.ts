@@ -28,7 +28,7 @@ function command(name: string, run: (client: Client, request: Request) => void):
 /** A server without replication and cluster does not have these. */
 const streamOnlyCommands: readonly CommandSpec[] = [
   command('replconf', () => undefined),
-  // The other subcommands are about the owners of slots, which the checkpoints of a backup tell.
+  // The other CLUSTER subcommands concern slot owners, which a backup's checkpoints record.
   command('cluster', (client, request) => {
     if (request.isWord(1, 'flushslot')) deleteSlots(client, [[request.integer(2), request.integer(2)]]);
   }),
@@ -39,7 +39,7 @@ const streamOnlyCommands: readonly CommandSpec[] = [
   }),
 ];
 
-/** The engine for scripts and the persistence add their own. */
+/** The commands of a replay, besides those that scripting and persistence register themselves. */
 export const replayedCommands = [...dataCommands, ...serverCommands, ...streamOnlyCommands];
 const SCRIPT_COMMANDS = ['function', 'script', 'eval', 'evalsha', 'fcall'];
 const PAYLOAD_COMMANDS = ['restore', 'restore-asking'];

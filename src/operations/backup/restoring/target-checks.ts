@@ -1,4 +1,4 @@
-/** The checks before a restore changes anything: the dataset is whole, and the masters can hold it. */
+/** The checks before a restore changes anything: the dataset is intact, and the masters can hold it. */
 import { keyCountIn, keyCountsIn, type InfoFields } from '../../../client/info.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
@@ -26,7 +26,7 @@ import type { Master, Masters } from './masters.js';
 
 const SHARED_VERSIONS = [DEFAULT_RDB_VERSION, NEWEST_CLASSIC_VERSION, VALKEY_VERSION];
 const REDIS_VERSIONS = [12, 13, 14];
-/** The releases of Redis that began a version of the format. */
+/** The Redis releases that introduced each RDB version. */
 const REDIS_RELEASES = [
   [7, 10],
   [7.2, 11],
@@ -53,7 +53,7 @@ class Lifetimes {
     this.counts[this.classOf(expiresAtMs === -1 ? Infinity : expiresAtMs)]++;
   }
 
-  /** At least so many keys have not expired at this time. */
+  /** A lower bound for the number of keys that have not expired at this time. */
   keysAt(timeMs: number): number {
     return this.counts.subarray(Math.min(this.classOf(timeMs), 31) + 1).reduce((a, b) => a + b);
   }
@@ -151,7 +151,10 @@ export class Needs {
   }
 }
 
-/** Reads the whole dataset, and refuses a damaged or incomplete one. @throws RestoreError */
+/**
+ * Reads the entire dataset, and refuses a corrupt or incomplete one.
+ * @throws RestoreError
+ */
 export async function checkDataset(
   request: RestoreRequest,
   observer: RestoreObserver,
@@ -219,7 +222,7 @@ export async function checkMaster(
 
 /** Proves by a write that a master can get it acknowledged. A durable master without a quorum passes all other checks. */
 export async function checkWritable({ link, slot }: Master): Promise<void> {
-  // This invalid form meets the same refusals as the flush, which is all that a master without slots gets.
+  // This invalid command gets the same refusals as the flush, which is all that a master without slots receives.
   const key = slot === -1 ? null : unusedKey(slot);
   const reply = await link.ask(
     key === null ? ['FLUSHALL', '?'] : ['SET', key, '', 'PX', String(PROBE_LIFETIME_MS)],
@@ -230,7 +233,7 @@ export async function checkWritable({ link, slot }: Master): Promise<void> {
   if (key !== null) await link.call('DEL', key);
 }
 
-/** As far as the masters tell. */
+/** The masters' size limits, as far as they reveal them. */
 export async function sizeLimitsOf(masters: Masters): Promise<SizeLimits> {
   const lowest = async (name: string): Promise<number> =>
     (await masters.each(({ link }) => settingOf(link, name))).reduce(
@@ -242,7 +245,7 @@ export async function sizeLimitsOf(masters: Masters): Promise<SizeLimits> {
   return { wordBytes, payloadBytes: Math.min(wordBytes, (await lowest('client-query-buffer-limit')) / 2) };
 }
 
-/** 0 if the server does not tell. */
+/** A numeric setting of a server; 0 if it does not reveal it. */
 async function settingOf(link: TargetLink, name: string): Promise<number> {
   return Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
 }
@@ -256,7 +259,8 @@ async function checkLength(link: TargetLink, bytes: number, unsplitBytes: number
     if (limitBytes > 0 && limitBytes < neededBytes)
       refuse(`${name} of ${link.name} is ${formatBytes(limitBytes)}`);
     if (limitBytes > 0) continue;
-    // Hosted servers deny CONFIG. A server closes the connection after a word that is too long, and PING takes only one word.
+    // Probe the limit, because hosted servers deny CONFIG. A server closes the connection after an argument that is too long, and PING
+    // takes only one.
     await link
       .ask(['PING', 'x'.repeat(bytes), ''])
       .then(() => link.call('PING'))
@@ -287,7 +291,10 @@ export function keyBytesAt(masters: Masters, master: Master, memory: MemoryNeed)
   return memory.bytesAt(master.info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
 }
 
-/** @param freedBytes the memory of the keys that are deleted first; null if all are @throws RestoreError */
+/**
+ * @param freedBytes the memory of the keys that are deleted first; null if all are
+ * @throws RestoreError
+ */
 export async function checkRoom(
   { link, info }: Master,
   keyBytes: number,
@@ -327,7 +334,7 @@ export async function bytesOfKeys(link: TargetLink, pattern: string, slots?: Slo
   return (measuredBytes * keyCount) / Math.max(1, measuredCount);
 }
 
-/** Finds the damage inside of a value. Throws MalformedPart. */
+/** Decodes a value to detect corruption inside it. Throws MalformedPart. */
 export function decode(entry: RawEntry): void {
   if (!isForeign(entry.type)) withValue(entry, () => undefined);
 }
@@ -363,7 +370,7 @@ async function refuseFenced({ link, info }: Master): Promise<void> {
   );
 }
 
-/** A server decodes a payload whose expire time has passed, and stores nothing. */
+/** Whether a master accepts a payload. With an expiry time in the past it decodes the payload, and stores nothing. */
 async function accepts({ link, slot }: Master, payload: string): Promise<boolean> {
   const reply = await link.ask(['RESTORE', unusedKey(slot), '1', payload, 'ABSTTL']);
   if (reply.type !== 'error') return true;
@@ -371,7 +378,9 @@ async function accepts({ link, slot }: Master, payload: string): Promise<boolean
   throw link.refusal(reply.text, 'RESTORE');
 }
 
-/** A server that is full refuses every RESTORE, but the restore is going to empty it. */
+/**
+ * Derives the accepted versions from the server's release, because a full server refuses every RESTORE until the restore has emptied it.
+ */
 export function versionsByName(info: InfoFields): number[] {
   const release = Number.parseFloat(info.get('valkey_version') ?? info.get('redis_version') ?? '');
   if (info.has('vedette_version')) return SHARED_VERSIONS.concat(REDIS_VERSIONS);

@@ -46,13 +46,13 @@ export class TargetGuard {
     );
     this.isActive = earlier.length > 0;
     this.isComplete = earlier.some(({ isComplete }) => isComplete);
-    // A repetition continues its branch, so the location keeps no backup of the interrupted one.
+    // A repeated restore continues its dataset branch, so that the location keeps no backup of the interrupted one.
     if (this.branch !== undefined) this.mark = { ...this.mark, branch: earlier.at(0)?.branch ?? this.branch };
   }
 
   /**
-   * Takes over the marks of the restores that this one replaces.
-   * @param expectEmpty throws if clients have written keys that the restore must not overwrite. Null if it may. It gets the masters
+   * Sets the marks, adopting those of the restores that this one replaces.
+   * @param expectEmpty throws if clients have written keys that the restore must not overwrite; null if it may. It receives the masters
    * that have served until now.
    * @throws RestoreError
    */
@@ -86,7 +86,10 @@ export class TargetGuard {
     await expectEmpty?.(served);
   }
 
-  /** For a restore that has failed before its first write, on the connections of {@link begin}. @throws RestoreError */
+  /**
+   * Removes the marks of a restore that has failed before its first write, on the connections of {@link begin}.
+   * @throws RestoreError
+   */
   async undo(): Promise<void> {
     for (const [master, marks] of this.before) if (master.marks !== marks) await setMarks(master, marks);
     this.isActive = [...this.before.values()].some(({ length }) => length > 0);
@@ -113,7 +116,7 @@ export class TargetGuard {
         master,
         master.marks.filter((mark) => !isOwn(mark)),
       );
-      // A replica that is promoted now should not have the mark. It has the data, so a late one is no failure.
+      // Wait for the replicas, so that a promoted one does not have the mark. It has the data, so a slow one is no failure.
       const replicas = listedReplicas(master.info).size;
       if (replicas > 0) await master.link.ask(['WAIT', String(replicas), String(RELEASE_WAIT_MS)]);
     });
@@ -125,7 +128,10 @@ export function marksOf({ all }: Masters): TargetMark[] {
   return all.flatMap(({ marks }) => marks);
 }
 
-/** @param needsEmpty the master must have no keys @throws RestoreError */
+/**
+ * @param needsEmpty the master must have no keys
+ * @throws RestoreError
+ */
 export async function setMarks(
   master: Master,
   marks: readonly TargetMark[],
@@ -139,7 +145,7 @@ export async function setMarks(
 
 async function hasGuard({ link, info }: Master): Promise<boolean> {
   if (!info.has('vedette_version')) return false;
-  // This form is invalid, so it admits the connection to no mark that has appeared meanwhile.
+  // This form of the command is invalid, so it does not admit the connection to a mark that has appeared meanwhile.
   const text = textOf(await link.ask([...RESTORE_COMMAND, '?']));
   if (text.startsWith('ERR syntax')) return true;
   if (text.startsWith('ERR')) return false;

@@ -13,7 +13,7 @@ import { RestoreError } from './errors.js';
 const PASSING_ERROR =
   /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED|RESTORING)\b/;
 
-/** The shortest `timeout` of a server is one second. */
+/** The interval of keep-alive PINGs, which is below one second, the shortest `timeout` of a server. */
 export const HEARTBEAT_MS = 400;
 
 export class TargetLink {
@@ -23,7 +23,7 @@ export class TargetLink {
   /** Sees the reply to each write, with the number of its command. An error for which it returns true does not end the link. */
   acceptsReply: ((reply: WireReply, number: number) => boolean) | null = null;
   private replyCount = 0;
-  /** The replies to the commands from this number on are answers, and may be errors. */
+  /** The replies to the commands from this number on are returned to the caller, and may be errors. */
   private firstQuestion = Infinity;
   private answers: WireReply[] = [];
   private failure: RestoreError | null = null;
@@ -84,14 +84,14 @@ export class TargetLink {
     return (await this.askAll([words]))[0];
   }
 
-  /** As {@link ask}, but an error reply rejects. */
+  /** Like {@link request}, but an error reply rejects. */
   async call(...words: Words): Promise<WireReply> {
     const reply = await this.ask(words);
     if (reply.type === 'error') throw this.refusal(reply.text, words[0]);
     return reply;
   }
 
-  /** A server that refuses the sections gives its default ones. */
+  /** Requests INFO. A server that refuses the sections returns its default ones. */
   async info(...sections: Words): Promise<InfoFields> {
     if (this.takesSections) {
       const reply = await this.ask(['INFO', ...sections]);

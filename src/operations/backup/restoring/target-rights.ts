@@ -7,7 +7,7 @@ import { walk, type Dataset, type Selection } from './dataset.js';
 import type { Master, Masters } from './masters.js';
 import { textOf, type TargetLink } from './target-link.js';
 
-/** Stands for the key in a command that is only tried. */
+/** A placeholder for the key in a command that is only probed. */
 export const SOME_KEY = '<key>';
 /** A command may be denied, or renamed. */
 const DENIAL = /^(NOPERM|ERR unknown (sub)?command)/;
@@ -17,7 +17,10 @@ export function unusedKey(slot: number, prefix = `${MARKER_KEY}:`): string {
   for (let i = 0; ; i++) if (keySlot(`${prefix}${i}`) === slot) return `${prefix}${i}`;
 }
 
-/** A server checks the rights for a command of a transaction when it queues it. @throws RestoreError */
+/**
+ * Checks the permission for commands by queuing them in a transaction.
+ * @throws RestoreError
+ */
 export async function checkCommands({ link, slot }: Master, commands: readonly Words[]): Promise<void> {
   const key = unusedKey(Math.max(0, slot));
   const usable = commands.filter((words) => slot !== -1 || !words.includes(SOME_KEY));
@@ -25,7 +28,7 @@ export async function checkCommands({ link, slot }: Master, commands: readonly W
   const isQueuing =
     !DENIAL.test(textOf(await link.ask(['DISCARD']))) && textOf(await link.ask(['MULTI'])) === 'OK';
   if (isQueuing) return await expectNoDenial(link, [...tried, ['DISCARD']], ([name]) => name);
-  // Otherwise it checks them before it looks at the arguments. These forms are invalid, or find no key.
+  // Outside a transaction a server checks permissions before arguments. These forms are invalid, or find no key.
   const harmless = [
     ['FLUSHALL', '?'],
     ['SET', key, '', '?'],
@@ -37,7 +40,7 @@ export async function checkCommands({ link, slot }: Master, commands: readonly W
   await expectNoDenial(link, needed, ([name]) => name);
 }
 
-/** Whether the user has patterns of keys. Only a pattern for all keys matches the key that is tried. */
+/** Whether the user is restricted to key patterns. Only a pattern for all keys matches the probed key. */
 export async function hasKeyPatterns({ link, slot }: Master): Promise<boolean> {
   if (slot === -1) return false;
   const key = unusedKey(slot, '\x01');

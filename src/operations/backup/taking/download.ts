@@ -7,14 +7,14 @@ import { openFollowerLink } from './follower-link.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
 
-/** A replica may share the snapshot, and a stock server holds a fork for it. So a stalled storage must not hold it for long. */
+/** The timeout for a stalled storage. It is limited because a replica may share the snapshot, and a stock server holds a fork for it. */
 const STALL_LIMIT_MS = 120_000;
 
 export interface Download {
   /** The position of the snapshot's data. */
   readonly position: Position;
   readonly bytes: AsyncIterable<Buffer>;
-  /** The caller ends the download in any case. */
+  /** Ends the download. The caller must call it in every case. */
   close(): void;
 }
 

@@ -21,12 +21,15 @@ export type GroupAccess = AccessOrigins & Pick<Access, 'users'>;
 
 export const NOT_BACKED_UP = 'The users and settings are not backed up';
 
-/** Undefined for a server that is no member's. All shards have the same users and settings. */
+/** The revision of a group's users and settings, which all shards share; undefined for a server that no member manages. */
 export function accessRevisionOf({ info }: Pick<ServerState, 'info'>): string | undefined {
   return info.get(REVISION_SECTION);
 }
 
-/** Resolves to the reason if this user cannot get them. @throws BackupError if another attempt may succeed */
+/**
+ * Reads the users and settings, or resolves to the reason if this user may not.
+ * @throws BackupError if another attempt may succeed
+ */
 export async function readGroupAccess(
   servers: Servers,
   hash: Hashing,

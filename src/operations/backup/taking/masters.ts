@@ -14,7 +14,7 @@ import { NO_OWNER, ownersOf, unownedSlot } from '../slot-owners.js';
 import { hasLink, modeOf, readNode, readServer, type NodeState, type ServerState } from './server-state.js';
 import { Servers, sourceError } from './servers.js';
 
-/** A system to back up, and how to get into its members. */
+/** A deployment to back up, and how to log in to its instances. */
 export interface Source {
   readonly mode: SourceDescription['kind'];
   readonly seeds: readonly HostAndPort[];
@@ -30,10 +30,13 @@ export interface Source {
 export interface Masters {
   readonly description: SourceDescription;
   readonly servers: Servers;
-  /** The addresses that the user has named, and the machine on which they count. */
+  /** The addresses that the user has named, and the machine on which they are valid. */
   readonly seeds: readonly HostAndPort[];
   readonly machineName: string;
-  /** In a cluster also masters without slots. @throws BackupError if a master with data is missing */
+  /**
+   * Reads the masters, in a cluster including those without slots.
+   * @throws BackupError if a master with data is missing
+   */
   read(): Promise<ServerState[]>;
   /** As {@link read}, but in a cluster one master with slots is enough. */
   readAnswering(): Promise<ServerState[]>;
@@ -42,7 +45,10 @@ export interface Masters {
 
 const UNREACHABLE_FOR_MS = 30_000;
 
-/** @param machineName this machine's name, which a backup notes and a restore does not need @throws BackupError */
+/**
+ * @param machineName this machine's name, which a backup records and a restore does not need
+ * @throws BackupError
+ */
 export async function findMasters(
   platform: ClientPlatform & Pick<Platform, 'clock'>,
   source: Source,
@@ -68,7 +74,7 @@ export async function findMasters(
   };
 }
 
-/** A named replica stands for its master. */
+/** A single server given by its address. If it is a replica, it stands for its master. */
 class NamedServer {
   private masterUnreachableUntilMs = -Infinity;
   private hasReachedMaster = false;
@@ -89,7 +95,7 @@ class NamedServer {
         this.address,
         'it is a replica without a link to its master, so its data may be stale',
       );
-    // A link that hangs is up for a minute. If the master has fallen silent here, only fresh bytes show that the link works.
+    // A hanging link is reported as up for a minute. If the master has stopped responding here, only fresh bytes prove that the link works.
     const mayStandIn = !this.hasReachedMaster || Number(named.info.get('master_last_io_seconds_ago')) <= 1;
     if (mayStandIn && this.clock.monotonicMs() < this.masterUnreachableUntilMs) return [named];
     const address = {
@@ -128,7 +134,10 @@ function groupMaster(servers: Servers, source: Source, name: string): Pick<Maste
   let latestEpoch = 0;
   discovery.on('master', ({ configEpoch }) => (latestEpoch = configEpoch));
   discovery.start();
-  /** Members without a majority name no master to applications. The last one may have the only copy, so a backup still needs it. */
+  /**
+   * Members without a majority name no master to applications. The last master may have the only copy of the data, so a backup still needs
+   * it.
+   */
   const lastMaster = async (error: unknown): Promise<{ address: HostAndPort }> => {
     const cutOff = (error instanceof DiscoveryError ? error.refusals : [])
       .filter((refusal) => refusal.error instanceof ReplyError && refusal.error.code === 'IDONTKNOW')

@@ -1,8 +1,7 @@
 /**
- * Copies the slots that no snapshot has whole, because they moved while the snapshots began. It reads their keys with commands.
+ * Copies the slots that no snapshot has completely, because they were moving when the snapshots began. It reads their keys with commands.
  *
- * Keys move only from the owner of a slot to its target. So a key that the owner does not have any more is found at the target
- * afterwards.
+ * Keys move only from the owner of a slot to its target. So a key that the owner no longer has is found at the target afterwards.
  */
 import type { HostAndPort } from '../../../client/address.js';
 import { parseClusterNodes, type NodeView } from '../../../client/cluster-nodes.js';
@@ -31,9 +30,9 @@ const NO_SUCH_KEY = -2;
 const PASSING_CODES: ReadonlySet<string> = new Set(['MOVED', 'ASK', 'TRYAGAIN', 'CLUSTERDOWN']);
 
 export class MovingSlots {
-  /** A file holds the values of one version of the format. */
+  /** The files being written, by RDB version, because each holds the values of one version. */
   private readonly files = new Map<number, { writer: RawWriter; sizeBytes: number; keys: number }>();
-  /** The copied keys of the present slots, each behind its database. */
+  /** The copied keys of the current slots, each prefixed with its database. */
   private copied = new BytesSet();
 
   /** @param store gets each complete RDB file */
@@ -125,7 +124,7 @@ export class MovingSlots {
     return complete;
   }
 
-  /** Resolves to the redirections. */
+  /** Copies keys, and resolves to the redirections that it got. */
   private async copyKeys(
     address: HostAndPort,
     database: number,

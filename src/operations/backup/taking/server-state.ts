@@ -14,18 +14,18 @@ export interface ServerState extends Position {
   readonly parent: Position | null;
   /** The stream can be continued from this offset and later ones; null without a backlog. */
   readonly backlogFrom: number | null;
-  /** Its replicas that are online. Under `vedette serve` only those of members, because the others must get no password. */
+  /** The server's online replicas. Under `vedette serve` only those of members, because the others must get no password. */
   readonly replicas: readonly HostAndPort[];
   readonly info: InfoFields;
 }
 
 export interface NodeState extends ServerState {
-  /** The node's own line, at the moment of `offset`. */
+  /** The node's own line of CLUSTER NODES, read together with `offset`. */
   readonly myself: NodeView;
   readonly nodes: readonly NodeView[];
 }
 
-/** Stands for the position of a server that shows none, with `Servers.acceptsPartialInfo`. */
+/** The replication id of a server that shows none, with `Servers.acceptsPartialInfo`. */
 export const UNKNOWN_REPLID = '';
 
 const SECTIONS = ['server', 'replication', 'persistence', 'keyspace', 'dataset', REVISION_SECTION];
@@ -73,7 +73,7 @@ export function modeOf({ info }: Pick<ServerState, 'info'>): string | undefined 
   return info.get('redis_mode') ?? info.get('server_mode');
 }
 
-/** A replica without a link may lack any number of writes. */
+/** Whether a server is linked to its master. A replica without a link may lack any number of writes. */
 export function hasLink({ info }: ServerState): boolean {
   return info.get('master_link_status') === 'up';
 }

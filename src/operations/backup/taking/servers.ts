@@ -11,7 +11,9 @@ import { printable } from '../../../client/reply-text.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import { BackupError } from '../errors.js';
 
-/** A server sends a line feed each second while it prepares a snapshot. A large payload keeps it busy for some time. */
+/**
+ * The read timeout. A server sends a line feed each second while it prepares a snapshot, but a large payload keeps it busy for some time.
+ */
 const SILENCE_LIMIT_MS = 60_000;
 
 /** Before Redis 7.0 INFO takes one section at most, and a managed service may know none. */
@@ -22,7 +24,7 @@ export type Words = readonly string[];
 export class Servers {
   /** A migration also reads services whose INFO has no role or replication id. */
   acceptsPartialInfo = false;
-  /** The user that own connections switch to after their login, with the same password, where it exists. */
+  /** The user that dedicated connections switch to after their login, with the same password, where it exists. */
   preferredUser: string | null = null;
   /** The addresses that only get INFO without sections. */
   readonly withoutSections = new Set<string>();
@@ -70,7 +72,10 @@ export class Servers {
     return replies;
   }
 
-  /** A server that refuses the sections gives its default ones. @throws BackupError */
+  /**
+   * Requests INFO. A server that refuses the sections returns its default ones.
+   * @throws BackupError
+   */
   async info(address: HostAndPort, sections: Words): Promise<InfoFields> {
     if (sections.length < 2 || !this.withoutSections.has(formatAddress(address))) {
       const [reply] = await this.pipeline(address, [['INFO', ...sections]]);

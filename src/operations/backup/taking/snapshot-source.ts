@@ -16,12 +16,12 @@ import { identityOf } from './source-identity.js';
 import { withoutSessions } from './without-sessions.js';
 
 const SAVE_POLL_MS = 200;
-/** Each replica that joins may begin a snapshot just before ours. */
+/** The limit of snapshots to wait for, because each replica that joins may start one just before this one. */
 const MOST_EARLIER_SNAPSHOTS = 20;
 
 export interface ShardSnapshot extends Download {
   readonly server: string;
-  /** Unknown if the server does not answer meanwhile. */
+  /** The number of keys; undefined if the server does not respond meanwhile. */
   readonly keys: number | undefined;
   readonly expectedBytes: number;
   readonly identity: DatasetIdentity;
@@ -38,7 +38,7 @@ export async function beginShardSnapshot(
   tried: Set<string>,
   signal: AbortSignal,
 ): Promise<ShardSnapshot> {
-  // A replica that takes writes of its own may have other data than its master.
+  // A writable replica may have other data than its master.
   const isUsable = ({ address, info }: ServerState): boolean =>
     info.get('slave_read_only') !== '0' && !tried.has(formatAddress(address));
   const source = (await currentReplica(servers, master, isUsable)) ?? master;
@@ -60,7 +60,7 @@ export async function beginShardSnapshot(
         ...positionInStream(shard, replid, offset),
         keyCount: keys,
       }));
-      // A restore may have begun since the master was read. Its data must not pass for those that it replaces.
+      // A restore may have started since the master was read. Its data must not be mistaken for those that it replaces.
       const { label } = joinShards([before, { label: labelInInfo(info ?? new Map()), shards: [] }]);
       return {
         ...download,

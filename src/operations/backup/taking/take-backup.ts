@@ -41,13 +41,13 @@ export interface TakenBackup {
   readonly manifest: Manifest;
   /** The addresses of the servers that have sent snapshots. */
   readonly servers: readonly string[];
-  /** The older backups that had expired. */
+  /** The number of expired backups that were deleted. */
   readonly deletedCount: number;
 }
 
 /**
- * @param keepMs null: nothing expires
- * @throws BackupError; the place then has no part of this backup, as far as it can be reached
+ * @param keepMs the retention period; null: nothing expires
+ * @throws BackupError; the location then has no part of this backup, as far as it can be reached
  */
 export async function takeBackup(
   claimant: Claimant,
@@ -63,7 +63,7 @@ export async function takeBackup(
   };
   await masters.read();
   const identity = await openArchive(machine, place, masters.description);
-  // Keys that may write and not list are enough for a backup.
+  // Credentials that may write but not list are enough for a backup.
   const catalog = (await readCatalog(place).catch(warn)) ?? {
     ...identity,
     manifests: [],
@@ -130,14 +130,14 @@ export async function takeBackup(
   }
 }
 
-/** A replica whose link hangs looks current while its master does not answer. */
+/** Refuses data that are older than the last backup. A replica whose link hangs looks current while its master does not respond. */
 function refuseOlderData(catalog: Catalog, states: readonly ServerState[]): void {
   for (const { address, replid, offset, isMaster } of states)
     if (!isMaster && offset < (new Histories(catalog).endOf(replid) ?? 0))
       throw sourceError(address, 'it is a replica that lacks writes which the backups have already');
 }
 
-/** Another process that has found the place full may have taken the files for abandoned ones. */
+/** Checks that the files still exist, because another process that found the location full may have deleted them as abandoned. */
 async function expectFiles(place: Place, { id, files }: Manifest): Promise<void> {
   for (const { name } of files) await readWhole(place, snapshotName(id, name), { start: 0, length: 1 });
 }
@@ -147,7 +147,7 @@ class Attempt {
   private readonly files: SnapshotFile[] = [];
   private readonly servers: string[] = [];
   private readonly identities: DatasetIdentity[] = [];
-  /** The slots that a snapshot has whole. */
+  /** The slots that a snapshot has completely. */
   private readonly taken = new SlotSet();
   private readonly abort = new AbortController();
   private atMs = 0;
@@ -189,7 +189,7 @@ class Attempt {
     } catch (error) {
       stop();
       await Promise.allSettled(copies);
-      // Retention deletes the files that stay, because they have no manifest.
+      // Retention deletes any files that remain, because they have no manifest.
       await Promise.allSettled(files.map(({ name }) => place.remove(snapshotName(id, name))));
       throw error;
     } finally {
@@ -198,13 +198,13 @@ class Attempt {
   }
 
   /**
-   * The marker of a restore is in one shard, and the snapshots of the others have other times. So its master is asked before
-   * and after them. If it does not tell, its snapshot decides.
+   * Whether a restore is in progress. Its marker is in one shard, and the other snapshots have other times, so that master is queried
+   * before and after them. If it does not say, its snapshot decides.
    */
   private async hasMarker(shards: readonly NodeState[]): Promise<boolean> {
     const owner = shards.find((shard) => settledSlots(shard).has(keySlot(MARKER_KEY)));
     if (owner === undefined) return false;
-    // A backup's user has the right to PEXPIRETIME, and need not have that to EXISTS. Only a missing key gives -2.
+    // A backup's user is permitted PEXPIRETIME, but not necessarily EXISTS. Only a missing key gives -2.
     const replies = await answersOf([
       this.masters.servers.pipeline(owner.address, [['PEXPIRETIME', MARKER_KEY]]),
     ]);
@@ -218,7 +218,10 @@ class Attempt {
     this.files.push(await storeWhole(this.place, this.id, await this.begin(master)));
   }
 
-  /** A snapshot has a slot whole if the master had it settled both before and after the snapshot's offset. */
+  /**
+   * Copies one shard. A snapshot has all keys of a slot if the master owned it, and was not migrating it, both before and after the
+   * snapshot's offset.
+   */
   private async copyShard(master: NodeState, name: string): Promise<void> {
     const { rewritten } = await import('../rewriting.js');
     const beginning = this.begin(master);

@@ -1,4 +1,4 @@
-/** Removes the sessions of proxies from a snapshot. They are no data, and hold replies that clients got. */
+/** Removes the proxies' sessions from a snapshot. They are not data, and contain replies that clients received. */
 import { SESSIONS_FIELD } from '../../../engine/persistence/snapshot/snapshot-frame.js';
 import { Crc64 } from '../../../data/rdb/crc64.js';
 import { Opcode } from '../../../data/rdb/format.js';

@@ -1,4 +1,4 @@
-/** Tells whether a target keeps all data once it accepts writes. Pure. */
+/** Checks whether a target keeps all data once it accepts writes. Pure. */
 import type { InfoFields } from '../../../client/info.js';
 import { formatBytes } from '../../../base/text/format.js';
 
@@ -7,7 +7,10 @@ export function countedBytes(info: InfoFields): number {
   return Number(info.get('used_memory') ?? 0) - Number(info.get('mem_not_counted_for_evict') ?? 0);
 }
 
-/** Null if the data fit. @param neededBytes by default the memory that the server uses now */
+/**
+ * Why the data do not fit; null if they do.
+ * @param neededBytes by default the memory that the server uses now
+ */
 export function memoryProblem(
   name: string,
   info: InfoFields,

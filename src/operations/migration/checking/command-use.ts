@@ -2,9 +2,9 @@
 import { fieldsOfValue, type InfoFields } from '../../../client/info.js';
 
 export interface CommandUse {
-  /** `get`, or `config|get`. */
+  /** The command name, such as `get` or `config|get`. */
   readonly name: string;
-  /** Without the failed ones, such as the probes of an earlier check. */
+  /** The number of calls, without failed ones such as the probes of an earlier check. */
   readonly calls: number;
   readonly totalMs: number;
 }

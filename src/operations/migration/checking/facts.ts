@@ -24,7 +24,7 @@ export interface SampledKey extends KeyName {
 export interface Facts {
   readonly shards: Shards;
   readonly inventory: Inventory;
-  /** Of each source master. */
+  /** The INFO of each source master. */
   readonly infos: readonly InfoFields[];
   readonly keys: readonly ServerKeys[];
   readonly denials: Denials;
@@ -44,9 +44,9 @@ interface TargetFacts {
   readonly state: TargetState;
   readonly infos: readonly InfoFields[];
   readonly databases: number;
-  /** Of the commands with which a rollback reads it. */
+  /** The target's refusals of the commands with which a rollback reads it. */
   readonly denials: Denials;
-  /** Those of the source's commands that it lacks. */
+  /** The commands used at the source that the target lacks. */
   readonly unknownCommands: readonly string[];
   /** Replicas that would forget the migration in a failover. */
   readonly outdatedReplicas: readonly string[];

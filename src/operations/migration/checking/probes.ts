@@ -9,7 +9,7 @@ import { isOldRedis } from '../source/old-redis.js';
 
 const KEY = 'vedette:probe';
 
-/** Each is harmless if it runs: it only reads, or has an invalid argument. */
+/** The probes that are executed. Each is harmless, because it only reads or has an invalid argument. */
 const SENT = {
   PSYNC: ['PSYNC', '?', 'probe'],
   REPLCONF: ['REPLCONF', 'capa', 'eof'],
@@ -25,7 +25,7 @@ const SENT = {
   EXEC: ['EXEC'],
 } as const satisfies Record<string, Words>;
 
-/** These are harmless too. They are queued if possible, because a server allocates statistics for each command that it runs. */
+/** Harmless probes that are only queued if possible, because a server allocates statistics for each command that it runs. */
 const SPARED = {
   SELECT: ['SELECT', '?'],
   EVAL_RO: ['EVAL_RO', 'return', '-1'],
@@ -42,7 +42,7 @@ const SPARED = {
   'CLIENT UNBLOCK': ['CLIENT', 'UNBLOCK', '?'],
 } as const satisfies Record<string, Words>;
 
-/** A server checks a command when it queues it. Their transaction is never executed. */
+/** The probes that must only be queued, which is when a server checks a command. Their transaction is never executed. */
 const QUEUED = {
   'CONFIG REWRITE': ['CONFIG', 'REWRITE'],
   UNLINK: ['UNLINK', KEY],
@@ -76,7 +76,7 @@ interface ProbedServer {
 }
 
 const SINCE_REDIS_7: readonly Probe[] = ['EVAL_RO', 'FUNCTION LIST', 'FUNCTION RESTORE', 'HPEXPIREAT'];
-/** These errors are about the probe. */
+/** Errors that the probe itself causes, and that are no refusal. */
 const NO_DENIAL = /inside a transaction|^ERR Unsupported CONFIG parameter/;
 const CHANGING_CONNECTION: readonly Probe[] = ['PSYNC', 'REPLCONF', 'MULTI'];
 

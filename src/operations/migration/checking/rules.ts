@@ -59,7 +59,7 @@ const MULTI_KEY_COMMAND =
   /^(exec|eval.*|fcall.*|rename(nx)?|copy|smove|b?lmove|b?rpoplpush|mset(nx|ex)|[sz](union|inter|diff).*|zrangestore|geosearchstore|bitop|pfmerge|sort|lcs|b?[lz]mpop|b[lr]pop|bzpop.*)$/;
 const QUEUE_KEY = /^(bull:[^:]+):|^(.+):stalled-check$/;
 
-/** Null if the source does not tell. */
+/** The size of the source's data; null if it does not report it. */
 export function dataBytesOf({ infos }: Facts): number | null {
   if (!infos.every((info) => info.has('used_memory'))) return null;
   const overhead = ['used_memory_startup', 'mem_replication_backlog', 'mem_clients_normal'];
@@ -397,7 +397,7 @@ const RULES = [
   crossSlotUse,
 ];
 
-/** The gravest first. */
+/** The findings of all rules, the most severe first. */
 export function findingsOf(facts: Facts): Finding[] {
   return RULES.flatMap((rule) => [...rule(facts)]).sort(
     (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),

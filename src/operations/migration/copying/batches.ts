@@ -9,7 +9,7 @@ import type { Words } from '../../backup/taking/servers.js';
 import { MigrationError } from '../errors.js';
 import type { Shards } from '../side.js';
 
-/** A server answers nobody while it applies a batch. */
+/** The size of a batch, which is limited because a server blocks while it applies one. */
 export const BATCH_BYTES = 128 * 1024;
 const SCANNED_BYTES = 64 * 1024;
 
@@ -53,7 +53,10 @@ export interface SnapshotExtras {
   readonly fields: Map<string, string>;
 }
 
-/** Also copies expired keys, because later writes of the stream may need them. Its memory is that of the largest value. */
+/**
+ * Copies a snapshot, including expired keys, because later writes of the stream may need them. It needs as much memory as the largest
+ * value.
+ */
 export async function copySnapshot(
   snapshot: AsyncIterable<Buffer>,
   { isCluster, indexBySlot }: Pick<Shards, 'isCluster' | 'indexBySlot'>,

@@ -109,7 +109,9 @@ export function versionsOf(masters: readonly Pick<ServerState, 'info'>[]): numbe
     .reduce((a, b) => a.filter((version) => b.includes(version)));
 }
 
-/** Any other source gets its collections as commands, in the forms that all releases know. */
+/**
+ * Whether a source is recent enough for RESTORE payloads. Any other gets its collections as commands, in the forms that all releases know.
+ */
 function isCurrent(info: InfoFields): boolean {
   return releaseOf(info) >= 7;
 }

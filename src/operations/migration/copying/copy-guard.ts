@@ -1,4 +1,4 @@
-/** Decides whether a new full copy may replace the target's data, which may be the last ones of a source that has lost its own. */
+/** Decides whether a full resynchronization may replace the target's data, which may be the last copy of a source that has lost its own. */
 import { formatAddress } from '../../../client/address.js';
 import { compareDatasets } from '../../../replication/dataset/comparison.js';
 import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
@@ -31,7 +31,7 @@ export class CopyGuard {
     private hasConsent: boolean,
   ) {}
 
-  /** Refuses a target that takes no copy of this source. Resolves to whether the step continues a migration from it. */
+  /** Refuses a target that cannot accept a copy of this source. Resolves to whether the step continues a migration from it. */
   async admit(state: TargetState, shards: Shards): Promise<boolean> {
     const { phase, source, operation } = state.first;
     const isSource = await new SourceIdentity(this.context.source, state).isSource(shards);
@@ -45,7 +45,7 @@ export class CopyGuard {
     return isSource;
   }
 
-  /** Refuses a new full copy without evidence that the source has the copy's writes. */
+  /** Refuses a full resynchronization without evidence that the source has the writes in the target's copy. */
   async expectReplaceable(state: TargetState, shards: Shards): Promise<void> {
     this.isRecoverable = isCompleteCopy(fallbackRecords(state));
     this.replacesKeys = state.first.phase === 'importing' && state.keyCount > 0;

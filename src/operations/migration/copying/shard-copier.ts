@@ -123,7 +123,10 @@ export class ShardCopier {
     }
   }
 
-  /** A moved key looks like a deleted one in the stream. The copy must keep it, because its new master may not be followed. */
+  /**
+   * Checks that no slot has started moving. A moved key looks like a deleted one in the stream, but the copy must keep it, because its new
+   * master may not be followed.
+   */
   async expectSettledSlots(offset: number): Promise<void> {
     const { platform, servers } = this.route.sourceSide;
     const master = this.route.source.masters[this.stream];

@@ -20,7 +20,7 @@ export class SourceFeed {
   private queuedBytes = 0;
   private isPaused = false;
   private psyncReply: string | null = null;
-  /** Runs from the start of the stream. */
+  /** The timer for acknowledgements, which runs from the start of the stream. */
   private acks: Timer | null = null;
   private failure: Error | null = null;
   private wake = (): void => undefined;

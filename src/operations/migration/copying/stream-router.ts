@@ -9,9 +9,9 @@ import { replayedCommands } from '../../backup/restoring/stream-commands.js';
 import { MigrationError } from '../errors.js';
 import type { Shards } from '../side.js';
 
-/** A batch is atomic, so it needs no MULTI. Messages and the script cache are not data. */
+/** The commands that are not copied. A batch is atomic, so it needs no MULTI. Messages and the script cache are not data. */
 const SKIPPED: ReadonlySet<string> = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish']);
-/** These commands have the same effect key by key. The source only propagates an MSETNX that has succeeded. */
+/** The commands that can be split by key, with their arguments for each key. The source only propagates an MSETNX that has succeeded. */
 const WORDS_PER_KEY: ReadonlyMap<string, number> = new Map([
   ['del', 1],
   ['unlink', 1],
@@ -21,7 +21,7 @@ const WORDS_PER_KEY: ReadonlyMap<string, number> = new Map([
 const FIRST_ARGUMENT = { count: 1, positions: [1] };
 const NO_KEYS = { count: 0, positions: [] };
 
-/** The stream cannot bring the target up to date, but a new full copy can. */
+/** The stream cannot bring the target up to date, but a full resynchronization can. */
 export class CopyOutdated extends MigrationError {
   constructor(reason: string) {
     super('UNAVAILABLE', reason);
@@ -31,7 +31,7 @@ export class CopyOutdated extends MigrationError {
 export class StreamRouter {
   /** The commands for each target shard, since the last {@link route} began. */
   readonly outputs: readonly CommandWriter[];
-  /** Whether those commands delete keys, as MIGRATE does when it moves them to another node. */
+  /** Whether the routed commands delete keys, as MIGRATE does when it moves them to another node. */
   hasDeletions = false;
   /** The offset after the last write; -1 before the first one. */
   lastWriteOffset = -1;
@@ -54,7 +54,7 @@ export class StreamRouter {
     this.selected = target.masters.map(() => 0);
   }
 
-  /** @param bytes whole transactions that follow the offset `from` */
+  /** @param bytes complete transactions that follow the offset `from` */
   route(bytes: Buffer, from: number): void {
     const { request } = this;
     for (const output of this.outputs) output.clear();
@@ -139,7 +139,7 @@ export class StreamRouter {
     this.outputFor(shard, this.database)?.raw(buffer, start, end);
   }
 
-  /** Null if the shard already has the present command. */
+  /** The output for a target shard; null if the shard already has the current command. */
   private outputFor(shard: number, database: number): CommandWriter | null {
     if (this.offset <= this.appliedOffsets[shard]) return null;
     if (this.selected[shard] !== database) this.outputs[shard].words(['SELECT', String(database)]);

@@ -8,7 +8,10 @@ import { isRoleRule } from '../../../base/config/newer-directives.js';
 import { pushAll } from '../../../base/platform/arrays.js';
 import { parseUsers, unfencedUsers } from './read-fence.js';
 
-/** They change what commands do or what clients may send. The others suit a machine, and the members have their own. */
+/**
+ * The settings that are copied, because they change what commands do or what clients may send. The others depend on the machine, and the
+ * members have their own.
+ */
 const BROUGHT: readonly DirectiveName[] = [
   'acl-pubsub-default',
   'client-output-buffer-limit',
@@ -26,7 +29,7 @@ const BROUGHT: readonly DirectiveName[] = [
   'tracking-table-max-keys',
 ];
 
-/** They stay behind, but applications may depend on a value above the default. */
+/** The settings that are not copied but reported, because applications may depend on a value above the default. */
 const NAMED = [
   'maxmemory',
   'databases',
@@ -51,11 +54,11 @@ export const SOURCE_QUESTIONS = [
 
 export interface SourceAccess {
   readonly assignments: readonly Assignment[];
-  /** Sentences about all that is left behind. */
+  /** Sentences about everything that is not copied. */
   readonly remarks: readonly string[];
 }
 
-/** @param passwordHashes those of the group's user default */
+/** @param passwordHashes the password hashes of the target group's user `default` */
 export function accessOfSource(
   [users, settings]: readonly Reply[],
   passwordHashes: readonly string[],
@@ -140,7 +143,7 @@ function settingsIn(reply: Reply): SourceAccess {
       ? []
       : [[subjectOf('setting', name), [value]]];
   });
-  // The group must not promise less than its source. A weaker value stays behind.
+  // The group must not guarantee less than its source, so only `always` is copied.
   if (values.get('appendfsync') === 'always')
     assignments.push([subjectOf('setting', 'appendfsync'), ['always']]);
   const remarks = NAMED.flatMap((name) => {

@@ -4,8 +4,8 @@ import { textOf } from '../../backup/restoring/target-link.js';
 import type { Words } from '../../backup/taking/servers.js';
 
 /**
- * An item counts 48 bytes more, for its framing and its form in Lua. Since Redis 7.4 the memory of Lua counts against `maxmemory`,
- * so the script collects its garbage. Only a returned reply stays there until the next call.
+ * The script counts 48 extra bytes for each item, for its framing and its form in Lua. Since Redis 7.4 Lua's memory counts against
+ * `maxmemory`, so the script collects its garbage. Only a returned reply stays there until the next call.
  */
 const SCRIPT = `local function bytesOf(item)
   if type(item) == 'string' then return 48 + #item end
@@ -20,7 +20,7 @@ if bytes > tonumber(ARGV[1]) then reply = bytes end
 collectgarbage()
 return reply`;
 
-/** @param words a command that reads only `keys`, and whose reply is no integer */
+/** @param args a command that reads only `keys`, and whose reply is no integer */
 export function boundedCommand(keys: Words, words: Words, limitBytes: number, isOldRedis: boolean): Words {
   return [
     isOldRedis ? 'EVAL' : 'EVAL_RO',

@@ -1,6 +1,6 @@
 /**
- * The masters of the source and their keys, as an inventory finds them. The copy follows only the owners of slots, so a
- * verification that shared its view could not notice keys anywhere else.
+ * An independent count of the source's masters and their keys. The copy follows only the owners of slots, so a verification that shared its
+ * view could not notice keys anywhere else.
  */
 import { formatAddress } from '../../../client/address.js';
 import { answersOf } from '../../backup/taking/masters.js';
@@ -12,14 +12,14 @@ import { isMaster, type Inventory, type SourceServer } from './inventory.js';
 
 export interface KeyCounts {
   readonly keys: number;
-  /** Those without an expiry time, which two sides agree on even if only one deletes expired keys. Null if unknown. */
+  /** The number of keys without an expiry time, which both sides agree on even if only one deletes expired keys. Null if unknown. */
   readonly persistentKeys: number | null;
-  /** Changes with every write. */
+  /** The masters' replication offsets as text, which changes with every write. */
   readonly offsets: string;
 }
 
 export class Census {
-  /** In a cluster also those without slots. */
+  /** The source's masters, in a cluster including those without slots. */
   readonly masters: readonly SourceServer[];
 
   constructor(readonly inventory: Inventory) {
@@ -85,7 +85,7 @@ export async function countKeys(
   };
 }
 
-/** An abandoned move leaves its keys at a master that no stream covers. */
+/** Refuses masters that have keys but no slots. An abandoned move leaves its keys there, and no stream covers them. */
 export async function expectNoKeysWithoutSlots(
   source: Side,
   { nodes }: Pick<SourceServer, 'nodes'>,

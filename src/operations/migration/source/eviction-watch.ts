@@ -8,7 +8,7 @@ import type { Side } from '../side.js';
 
 /** A server that evicts all the time stays closer than this to its `maxmemory`. Connections and statistics need about as much. */
 const MIN_HEADROOM_BYTES = 1_000_000;
-/** Values can grow between their measurement and their reading. */
+/** A further margin, because values can grow between their measurement and their reading. */
 const MIN_HEADROOM_SHARE = 0.01;
 
 /** A sentence if reading all values could make the server evict keys; otherwise null. */
@@ -23,7 +23,10 @@ export function describeLackOfRoom(name: string, info: InfoFields): string | nul
     : null;
 }
 
-/** Checks once in each step, because the step itself uses some of the room. @throws MigrationError */
+/**
+ * Refuses a side that reading could make evict keys. It checks once in each step, because the step itself uses some of the room.
+ * @throws MigrationError
+ */
 export async function expectRoomToRead(side: Side): Promise<void> {
   if (side.hints.allowsEviction === true || side.hadRoom) return;
   for (const { address } of (await side.shards()).masters) {
@@ -35,7 +38,7 @@ export async function expectRoomToRead(side: Side): Promise<void> {
 }
 
 export class EvictionWatch {
-  /** Since the first observation. */
+  /** The keys evicted since the first observation. */
   evictedKeys = 0;
   private lastTotal: number | null = null;
   private wasEvicting = false;
@@ -45,7 +48,10 @@ export class EvictionWatch {
     private readonly allowsEviction = false,
   ) {}
 
-  /** @param total the server's `evicted_keys` @throws MigrationError if the server has begun to evict */
+  /**
+   * @param total the server's `evicted_keys`
+   * @throws MigrationError if the server has begun to evict
+   */
   observe(total: number, freeBytes: number): void {
     if (this.lastTotal === null) this.wasEvicting = total > 0 && freeBytes < MIN_HEADROOM_BYTES;
     // CONFIG RESETSTAT lowers the total.

@@ -12,11 +12,11 @@ import type { SourceServer, WriteSettings } from './inventory.js';
 import { isOldRedis, releaseOf } from './old-redis.js';
 import { hasReadFence } from './read-fence.js';
 
-/** By the address of each server. */
+/** The settings before the fence, by the address of each server. */
 export type FormerSettings = Readonly<Record<string, WriteSettings | undefined>>;
 
 const DEFAULT_SETTINGS: WriteSettings = ['0', '10'];
-/** The lag is irrelevant for a fence, so values from here on carry the id of its migration. */
+/** The maximum lag is irrelevant for a fence, so values from here on encode the id of its migration. */
 const MIN_MARK = 1_000_000;
 const MARK_HEX_DIGITS = 7;
 
@@ -26,7 +26,7 @@ export function formerIn({ former = '' }: MigrationRecord): FormerSettings {
   return parseJson(former, formerShape) ?? {};
 }
 
-/** The members of `vedette serve` accept only the plain fence. */
+/** The commands that set the fence. The members of `vedette serve` accept only the plain fence. */
 export function fenceCommands(server: SourceServer, { id }: MigrationRecord): Words[] {
   return settingCommands(server, [FENCE[1], server.isServed || id === undefined ? FENCE[3] : markOf(id)]);
 }
@@ -49,7 +49,7 @@ export function hasOwnFence(server: SourceServer, { id }: MigrationRecord): bool
   return isFenced(server) && id !== undefined && server.settings?.[1] === markOf(id);
 }
 
-/** The target of another migration may depend on this fence. */
+/** Whether a server has another migration's fence, on which that migration's target may depend. */
 export function hasForeignFence(server: SourceServer, record: MigrationRecord): boolean {
   return isFenced(server) && Number(server.settings?.[1]) >= MIN_MARK && !hasOwnFence(server, record);
 }

@@ -11,7 +11,9 @@ import type { Words } from '../../backup/taking/servers.js';
 import type { BatchSink } from '../copying/batches.js';
 import { forOldRedis } from './old-redis.js';
 
-/** Each command in ARGV follows its number of words. Returns the index and the error of the first command that fails. */
+/**
+ * In ARGV each command is preceded by its number of arguments. The script returns the index and the error of the first command that fails.
+ */
 const SCRIPT = `local at, index = 1, 0
 while at <= #ARGV do
   local last = at + tonumber(ARGV[at])
@@ -22,18 +24,18 @@ end
 return {}`;
 
 export class FencedWriter implements BatchSink {
-  /** @param fence the commands that set it; null for a source whose writers the operator has stopped instead */
+  /** @param fence the commands that set the fence; null for a source whose writers the operator has stopped instead */
   constructor(
     private readonly link: TargetLink,
     private readonly fence: readonly Words[] | null,
     private readonly needsOldForms: boolean,
   ) {}
 
-  /** A blocked BLPOP has passed the fence before it was set, and would consume copied elements. */
+  /** Unblocks blocked clients. A BLPOP that passed the fence before it was set would consume copied elements. */
   async unblockClients(): Promise<void> {
     const blockedCount = (await this.link.info('clients')).get('blocked_clients');
     if (blockedCount === '0') return;
-    // If the server shows neither, the verification finds what a client has consumed.
+    // If the server does not list its blocked clients, the verification finds what one has consumed.
     const list = await this.link.ask(['CLIENT', 'LIST']);
     if (list.type === 'error' && blockedCount !== undefined)
       throw this.link.refusal(list.text, 'CLIENT LIST');

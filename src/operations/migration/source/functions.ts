@@ -66,7 +66,10 @@ export class FunctionTransfer {
     }
   }
 
-  /** The source must have no fence. Resolves to the reason if a master keeps its former libraries, and otherwise to null. */
+  /**
+   * Loads the libraries into the source, which must have no fence. Resolves to the reason if a master keeps its former libraries, and
+   * otherwise to null.
+   */
   async apply(): Promise<string | null> {
     const { source } = this.context;
     if (!this.isNeeded) return null;

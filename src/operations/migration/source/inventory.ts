@@ -17,22 +17,22 @@ export interface SourceServer {
   readonly address: HostAndPort;
   readonly name: string;
   readonly info: InfoFields;
-  /** Null if it refuses CONFIG GET. */
+  /** The server's write settings; null if it refuses CONFIG GET. */
   readonly settings: WriteSettings | null;
-  /** Null if it has no ACL, or does not show it. */
+  /** The server's ACL users; null if it has no ACL, or does not show it. */
   readonly users: Users | null;
   /** The user of this process. */
   readonly login: string;
-  /** CONFIG REWRITE does not save the users of such a server. */
+  /** Whether the server has an ACL file, whose users CONFIG REWRITE does not save. */
   readonly hasAclFile: boolean;
-  /** Empty outside a cluster. */
+  /** The server's view of the cluster; empty outside a cluster. */
   readonly nodes: readonly NodeView[];
-  /** Under `vedette serve` a master's settings reach all members, and survive restarts. */
+  /** Whether a member of `vedette serve` manages the server. A master's settings then reach all members, and survive restarts. */
   readonly isServed: boolean;
 }
 
 export interface Inventory {
-  /** The given masters come first. */
+  /** All servers that were found, starting with the given masters. */
   readonly servers: readonly SourceServer[];
   /** The servers that are listed, but cannot be reached or identified. */
   readonly unreachable: readonly ServerProblem[];
@@ -87,7 +87,7 @@ export async function takeInventory(
 class Search {
   readonly servers: SourceServer[] = [];
   readonly remarks: string[] = [];
-  /** Each by the address that was asked. */
+  /** The problems by the address that was queried. */
   readonly problems: Map<string, ServerProblem>;
   private readonly found = new Map<string, SourceServer>();
 
@@ -129,7 +129,7 @@ class Search {
     }
   }
 
-  /** Every listed server must lead to a server of its own. Behind NAT several addresses can lead to one, or to the master. */
+  /** The listed addresses that lead to no distinct server. Behind NAT several addresses can lead to one, or to the master. */
   unaccounted(listed: readonly HostAndPort[]): ServerProblem[] {
     const claimed = new Set<SourceServer>();
     const unresolved = this.replicaEntries.flatMap((address): ServerProblem | [] => {
@@ -246,7 +246,10 @@ function isConnectedReplica({ info }: SourceServer): boolean {
   return info.get('master_link_status') === 'up' || info.get('master_sync_in_progress') === '1';
 }
 
-/** Behind NAT an announced address can lead to an unrelated server, which must never be fenced. */
+/**
+ * Whether two servers belong to one deployment. Behind NAT an announced address can lead to an unrelated server, which must never be
+ * fenced.
+ */
 function areRelated(known: SourceServer, other: SourceServer): boolean {
   const histories = ({ info }: SourceServer): string[] =>
     ['master_replid', 'master_replid2']

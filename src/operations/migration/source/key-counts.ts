@@ -8,14 +8,14 @@ const DATABASES_PER_REQUEST = 17;
 const MAX_DATABASES = 4096;
 
 export interface ServerKeys {
-  /** Only the databases that have keys. */
+  /** The key counts of the databases that have keys. */
   readonly byDatabase: ReadonlyMap<number, number>;
   readonly total: number;
-  /** Those without an expiry time; null if that is unknown. */
+  /** The number of keys without an expiry time; null if that is unknown. */
   readonly persistent: number | null;
 }
 
-/** Null if INFO does not show them. */
+/** The key counts in INFO; null if it does not show them. */
 export function keysIn(info: InfoFields): ServerKeys | null {
   const byDatabase = keyCountsIn(info);
   return byDatabase.size > 0 || info.has('vedette_version') ? { byDatabase, ...countKeys(info) } : null;

@@ -9,7 +9,7 @@ import { bytesOf, MAX_REPLY_BYTES, ValueReader, type DumpedKey } from './value-r
 
 const MAX_PAGE_KEYS = 1000;
 const FIRST_PAGE_KEYS = 16;
-/** What a key is assumed to take in the reply of SCAN. */
+/** The assumed size of one key in the reply of SCAN. */
 const NAME_BYTES = 256;
 
 export interface KeyPage {
@@ -54,7 +54,10 @@ export class KeyReader {
     return this.readers.some(({ isOldRedis }) => isOldRedis);
   }
 
-  /** A key may come twice. @param purpose what the caller reads of each page */
+  /**
+   * Yields the keys page by page. A key may come twice.
+   * @param purpose what the caller reads of each page
+   */
   async *pages(purpose: 'names' | 'values' = 'values'): AsyncIterable<KeyPage> {
     for (const [shard, reader] of this.readers.entries()) {
       for (const database of (await keysAt(reader.link)).byDatabase.keys()) {
@@ -71,7 +74,7 @@ export class KeyReader {
     }
   }
 
-  /** Null for a key that does not exist. */
+  /** Reads the values of keys; null for a key that does not exist. */
   async dump(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
     const dumps = await this.atOwners(keys, (reader, own) => reader.read(database, own));
     const bytes = dumps.reduce((sum, dump) => sum + (dump === null ? 0 : bytesOf(dump)), 1);

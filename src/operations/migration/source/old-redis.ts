@@ -7,7 +7,7 @@ import type { Words } from '../../backup/taking/servers.js';
 export const MIN_MAJOR_VERSION = 5;
 const RDB_VERSION = 9;
 
-/** NaN if the server does not tell. */
+/** The server's release as a number; NaN if it does not report one. */
 export function releaseOf(info: InfoFields): number {
   return Number.parseFloat(info.get('redis_version') ?? '');
 }

@@ -1,8 +1,8 @@
 /**
  * The part of the fence that stops reads and messages, as ACL commands. Pure.
  *
- * Each user loses those permissions, and a disabled user beside it keeps the former ones. So each server has all that is needed to
- * undo its fence. The migration itself reads as the saved form of its own user, which is enabled and has the same passwords.
+ * Each user loses those permissions, and a disabled backup user keeps the former ones. So each server has all that is needed to undo its
+ * fence. The migration itself reads as the backup of its own user, which is enabled and has the same passwords.
  */
 import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
@@ -45,7 +45,7 @@ export function hasReadFence({ users, login }: SourceServer): boolean {
   return users?.has(SAVED_PREFIX + login) === true;
 }
 
-/** Must have succeeded before {@link restrictUsers}. */
+/** The commands that back up the users. They must have succeeded before {@link restrictUsers}. */
 export function saveUsers(server: SourceServer): Words[] {
   return applicationUsers(server).flatMap(([name, rules]) =>
     server.users?.has(SAVED_PREFIX + name) === true ? [] : [saveUser(server, name, rules)],
@@ -56,7 +56,7 @@ export function restrictUsers(server: SourceServer): Words[] {
   return applicationUsers(server).map(([name, rules]) => setUser(name, restrictions(server, name, rules)));
 }
 
-/** Must have succeeded before {@link deleteSavedUsers}. */
+/** The commands that restore the users. They must have succeeded before {@link deleteSavedUsers}. */
 export function restoreUsers(server: SourceServer): Words[] {
   return applicationUsers(server)
     .filter(([name]) => server.users?.has(SAVED_PREFIX + name))
@@ -72,14 +72,17 @@ export function deleteSavedUsers({ users }: SourceServer): Words[] {
   return names.length === 0 ? [] : [['ACL', 'DELUSER', ...names]];
 }
 
-/** Needed if this step has another user or password than the one that has set the fence. */
+/** Enables the backup of this step's user, which is needed if it has another user or password than the step that set the fence. */
 export function enableSavedLogin({ users, login }: SourceServer): Words[] {
   const [wanted, found] = [login, SAVED_PREFIX + login].map((name) => users?.get(name)?.filter(isLoginRule));
   if (wanted === undefined || found === undefined || wanted.join() === found.join()) return [];
   return [setUser(SAVED_PREFIX + login, ['resetpass', ...wanted])];
 }
 
-/** Replaces a user, and keeps the fence if the server has one. @param rules null deletes the user */
+/**
+ * Replaces a user, and keeps the fence if the server has one.
+ * @param rules null deletes the user
+ */
 export function replaceUser(server: SourceServer, name: string, rules: Words | null): Words[] {
   if (rules === null) return [['ACL', 'DELUSER', name, SAVED_PREFIX + name]];
   if (!hasReadFence(server)) return [setUser(name, ['reset', ...rules])];
@@ -113,7 +116,7 @@ function restrictions({ info, isServed }: SourceServer, name: string, rules: Wor
     return [...(granted.some(isChannelRule) ? ['resetchannels', ...kept] : []), ...denied];
   };
   const { root, selectors } = partsOf(rules);
-  // The members insist on these for their backups.
+  // The members require these permissions for their backups.
   const needed =
     isServed && name === 'default' && info.get('cluster_enabled') === '1' ? ['+dump', '+pexpiretime'] : [];
   return [...restrict(root), ...needed, ...replacing(selectors.map((each) => [...each, ...restrict(each)]))];

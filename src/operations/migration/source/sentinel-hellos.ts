@@ -10,7 +10,7 @@ import type { Reply } from '../../../client/reply.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import type { Servers } from '../../backup/taking/servers.js';
 
-/** Each sentinel announces itself every two seconds. */
+/** How long to listen for hellos. Each sentinel announces itself every two seconds. */
 const LISTEN_MS = 2600;
 /** A sentinel names its connections after the beginning of its id. */
 const ID_PREFIX_LENGTH = 8;
@@ -63,7 +63,7 @@ function resolved({ network }: Platform, host: string): Promise<string | null> {
   );
 }
 
-/** Resolves to none if the connection breaks or is flooded, because a contradicting hello may then be missing. */
+/** Collects hello messages. Resolves to none if the connection breaks or is flooded, because a contradicting hello may then be missing. */
 function listen(platform: Platform, { credentials }: Servers, address: HostAndPort): Promise<Hello[]> {
   return new Promise((resolve) => {
     const connection = new ClientConnection(platform, { address, isOptional: true, ...credentials });

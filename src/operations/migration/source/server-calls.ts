@@ -11,7 +11,7 @@ export interface ServerProblem {
   readonly reason: string;
 }
 
-/** A failed connection gives error replies. */
+/** Sends commands on a new connection. A failed connection gives error replies. */
 export async function askServer(
   { platform, credentials, timeoutMs }: Servers,
   address: HostAndPort,

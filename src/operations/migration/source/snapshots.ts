@@ -13,7 +13,7 @@ const BUSY = /in progress|child process/;
 export class SourceSnapshots {
   private constructor(
     private readonly context: MigrationContext,
-    /** Those with `save` rules and without an AOF. */
+    /** The servers with `save` rules and without an AOF. */
     readonly servers: readonly SourceServer[],
   ) {}
 
@@ -21,7 +21,7 @@ export class SourceSnapshots {
     const rules = await Promise.all(
       servers.map(({ address }) => context.source.servers.pipeline(address, [['CONFIG', 'GET', 'save']])),
     );
-    // A server that hides its rules may have some.
+    // A server that hides its `save` rules is assumed to have some.
     const saves = ({ info }: SourceServer, index: number): boolean =>
       info.get('aof_enabled') !== '1' && fieldsOf(rules[index][0])?.get('save') !== '';
     return new SourceSnapshots(context, servers.filter(saves));

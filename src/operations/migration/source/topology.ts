@@ -18,7 +18,7 @@ import { MIN_MAJOR_VERSION, releaseOf } from './old-redis.js';
 import { confirmedHellos } from './sentinel-hellos.js';
 
 export interface Topology extends Pick<Source, 'mode' | 'seeds' | 'name'> {
-  /** Why the detection has fallen back to less knowledge. It is never recorded, so each step tries again. */
+  /** Why the detection could find only part of the topology. It is never recorded, so each step tries again. */
   readonly gap?: string;
 }
 
@@ -147,7 +147,7 @@ export async function serversAtSentinels(
   const answers = await answersOf(attempts);
   if (answers.length === 0) await attempts[0];
   const silent = group.seeds.filter((each) => !answers.some(({ seed }) => seed === each));
-  // A sentinel that is given by its name is listed by its address.
+  // A sentinel that was given by its name is listed by its address.
   const hasUnconfirmed = answers.some(({ peers }) => peers.length >= group.seeds.length);
   const unconfirmed = hasUnconfirmed
     ? withoutSeeds(

@@ -19,7 +19,7 @@ import { isRefusal, sendToEach } from './server-calls.js';
 const digestsShape = v.array(v.strictTuple([v.string(), v.string()]));
 const DIGEST_LENGTH = 16;
 
-/** Without rules the user is deleted. */
+/** A user's new rules; null deletes the user. */
 type Change = readonly [name: string, rules: Words | null];
 
 export class UserRollback {
@@ -129,7 +129,7 @@ export class UserRollback {
   }
 }
 
-/** Without those that are never copied. Null if the target refuses to list them. */
+/** The target's users, without those that are never copied. Null if the target refuses to list them. */
 async function usersOfTarget({ target }: MigrationContext, { shards }: TargetState): Promise<Users | null> {
   const [lines] = await target.servers.pipeline(shards.masters[0].address, [['ACL', 'LIST']]);
   if (lines instanceof ReplyError && lines.code !== 'NOPERM') unavailable(`${target.name}: ${lines.message}`);

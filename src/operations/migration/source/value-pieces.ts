@@ -8,7 +8,7 @@ const MAX_PIECE_ELEMENTS = 1000;
 /** The framing of an element in a reply. */
 const FRAME_BYTES = 16;
 const MAX_ID_PART = 2n ** 64n - 1n;
-/** The key was deleted or replaced during the read. */
+/** The errors that show that the key was deleted or replaced during the read. */
 const VANISHED = /^(WRONGTYPE|NOGROUP|ERR no such key)/;
 
 export const LENGTH_COMMANDS = {
@@ -25,13 +25,13 @@ export type PieceType = keyof typeof LENGTH_COMMANDS;
 export interface LargeValue {
   readonly key: string;
   readonly budgetBytes: number;
-  /** The average. */
+  /** The average size of an element. */
   readonly elementBytes: number;
-  /** For a reply whose size the request bounds. */
+  /** Sends a request that bounds the size of its reply. */
   ask(words: Words): Promise<WireReply>;
-  /** Resolves to the size of the reply instead, if that exceeds the budget of a server that might evict for it. */
+  /** Sends a request, but resolves to the size of the reply instead if that exceeds the budget of a server that might evict for it. */
   askIfFits(words: Words): Promise<WireReply | number>;
-  /** For a request that cannot be split. Rejects if the server might evict for the reply. */
+  /** Sends a request that cannot be split. Rejects if the server might evict keys for the reply. */
   askWhole(words: Words): Promise<WireReply>;
   refusal(text: string, command: string): Error;
 }
@@ -125,7 +125,7 @@ class PieceReader {
       commands.push(['XADD', key, 'MAXLEN', '0', lastId === '0-0' ? '0-1' : lastId, 'x', 'y']);
     commands.push([
       ...['XSETID', key, lastId],
-      // Redis 5 and 6 do not count these.
+      // Redis 5 and 6 do not count the added entries.
       ...(info('entries-added') === ''
         ? []
         : ['ENTRIESADDED', info('entries-added'), 'MAXDELETEDID', info('max-deleted-entry-id')]),
@@ -160,7 +160,10 @@ class PieceReader {
     }
   }
 
-  /** Yields entries that begin with a stream id. @param wordsFrom the arguments before the count */
+  /**
+   * Yields entries that begin with a stream id.
+   * @param argsFrom the arguments before the count
+   */
   private async *range(
     command: string,
     wordsFrom: (start: string) => Words,
@@ -193,13 +196,13 @@ class PieceReader {
     this.adapt(words, words.length / wordsPerElement);
   }
 
-  /** The elements of the last piece may be larger than the average. */
+  /** Adapts the piece size, because the elements of the last piece may be larger than the average. */
   private adapt(words: readonly string[], elements: number): void {
     const bytes = words.reduce((sum, word) => sum + word.length + FRAME_BYTES, 0);
     this.count = Math.min(2 * this.count, this.fitting(Math.max(this.value.elementBytes, bytes / elements)));
   }
 
-  /** A scan may return more elements than it was asked for. */
+  /** The count for the next piece. A scan may return more elements than it was asked for. */
   private fitting(elementBytes: number): number {
     return Math.max(1, Math.min(MAX_PIECE_ELEMENTS, Math.floor(this.value.budgetBytes / 2 / elementBytes)));
   }
@@ -226,7 +229,7 @@ class PieceReader {
   }
 }
 
-/** Null after the largest id. Exclusive ranges need Redis 6.2. */
+/** The stream id after the given one; null after the largest. Needed because exclusive ranges require Redis 6.2. */
 function idAfter(id: string): string | null {
   const [time, sequence] = id.split('-').map(BigInt);
   if (sequence < MAX_ID_PART) return `${time}-${sequence + 1n}`;

@@ -19,9 +19,9 @@ import { isOldRedis } from './old-redis.js';
 import { isPieceType, LENGTH_COMMANDS, readPieces } from './value-pieces.js';
 
 export const MAX_REPLY_BYTES = 4 * 1024 * 1024;
-/** A server has a buffer of this size for each client anyway. */
+/** The smallest reply budget. A server has a buffer of this size for each client anyway. */
 const MIN_REPLY_BYTES = 16 * 1024;
-/** The server's own clients need the rest. */
+/** The share of the server's free memory that replies may use. Its own clients need the rest. */
 const SHARE_OF_FREE_MEMORY = 0.25;
 /** An element up to this size is read even from a full server, like those that its own clients read. */
 const SMALL_ELEMENT_BYTES = 64 * 1024;
@@ -30,13 +30,13 @@ const MAX_STREAM_DUMP_BYTES = 256 * 1024 * 1024;
 const SIZE_SAMPLES = 10_000;
 /** MEMORY USAGE counts the compressed size of a list, and LZF shrinks nothing by more than this. */
 const MAX_COMPRESSION_RATIO = 100;
-/** For a server that refuses MEMORY USAGE. */
+/** The assumed size of an element at a server that refuses MEMORY USAGE. */
 const ASSUMED_ELEMENT_BYTES = 1024;
 
 interface Expiry {
   /** Unix time in milliseconds, as digits; `-1` for none. */
   readonly expiresAt: string;
-  /** The server has only told the remaining time, so `expiresAt` is a little late. */
+  /** The server has reported only the remaining time, so `expiresAt` is slightly late. */
   readonly isExpiryInexact?: boolean;
 }
 
@@ -107,7 +107,8 @@ export class ValueReader {
   }
 
   async open(): Promise<void> {
-    // Reading every key would disturb the order of eviction. Redis 7.0 lacks the first command, and managed services CONFIG.
+    // Use CLIENT NO-TOUCH, because reading every key would disturb the eviction order. Redis 7.0 lacks it, and managed services lack
+    // CONFIG.
     const [, server, ...configs] = await this.link.askAll([
       ['CLIENT', 'NO-TOUCH', 'ON'],
       ['INFO', 'server'],
@@ -140,7 +141,7 @@ export class ValueReader {
     if (info.has('evicted_keys')) this.evictions.observe(Number(info.get('evicted_keys')), this.freeBytes);
   }
 
-  /** Null for a key that does not exist. */
+  /** Reads the values of keys; null for a key that does not exist. */
   async read(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
     if (keys.length === 0) return [];
     await this.measure();
@@ -239,7 +240,10 @@ export class ValueReader {
     return { replies, expiries };
   }
 
-  /** On a server at risk, a size within the budget is measured, because its value is read whole. Others are estimates. */
+  /**
+   * The sizes of values. On a server that might evict, a size within the budget is measured exactly, because that value is read in one
+   * piece. Others are estimates.
+   */
   private async sizesOf(database: number, keys: readonly string[]): Promise<number[]> {
     const usages = await this.ask(
       database,
@@ -319,7 +323,7 @@ export class ValueReader {
     return expiry && { type, commands, ...expiry };
   }
 
-  /** No piece of the collection is larger. Infinity if that is unknown, or not worth a pass over all elements. */
+  /** An upper bound for any piece of a collection. Infinity if that is unknown, or not worth a pass over all elements. */
   private async maxBytesOf(
     database: number,
     key: string,
@@ -332,7 +336,7 @@ export class ValueReader {
     return Number(textOf(usage)) * (type === 'list' && this.compressesLists ? MAX_COMPRESSION_RATIO : 1);
   }
 
-  /** Resolves to the size of the reply instead, if that exceeds the limit. */
+  /** Sends a request, but resolves to the size of the reply instead if that exceeds the limit. */
   private async askWithin(
     database: number,
     key: string,
@@ -341,7 +345,7 @@ export class ValueReader {
   ): Promise<WireReply | number> {
     const [reply] = await this.ask(database, [boundedCommand([key], words, limitBytes, this.isOldRedis)]);
     if (isScriptDenied(reply)) this.refuseUnmeasured(key);
-    // A large value takes long, and the server's clients use memory meanwhile.
+    // Measure the free memory again, because a large value takes long, and the server's clients use memory meanwhile.
     await this.measure();
     return withheldBytes(reply) ?? reply;
   }

@@ -4,7 +4,7 @@ import type { SourceServer } from './inventory.js';
 import { isOldRedis } from './old-redis.js';
 import { askServer, sendToEach, type ServerProblem } from './server-calls.js';
 
-/** Gives them an error. Resolves to the servers at which that fails. */
+/** Fails the waiting clients with an error. Resolves to the servers at which that is not possible. */
 export async function dismissWaitingClients(
   connector: Servers,
   servers: readonly SourceServer[],

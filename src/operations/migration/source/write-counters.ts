@@ -4,7 +4,7 @@ import { CommandTable } from '../../../engine/server/dispatch/command-table.js';
 import { commandUseOf } from '../checking/command-use.js';
 import type { Side } from '../side.js';
 
-/** The table lacks these writes, and those of modules. */
+/** The write commands that the command table lacks, including those of modules. */
 const OTHER_WRITES = /^(restore|migrate|function\|(load|delete|flush|restore))|\./;
 
 /** A digest that changes with every write. Null if a master hides its statistics, or whether it has restarted. */

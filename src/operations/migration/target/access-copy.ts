@@ -15,13 +15,13 @@ import type { TargetState } from './state.js';
 
 const subjectsShape = v.array(v.custom<Subject>((value) => typeof value === 'string'));
 
-/** Without words the user is deleted. */
+/** A user or setting with its arguments; null deletes the user. */
 type Change = readonly [Subject, readonly string[] | null];
 
 export interface AccessPlan {
-  /** All that the target gets from the source. */
+  /** All users and settings that the target gets from the source. */
   readonly subjects: readonly Subject[];
-  /** Those that it does not have yet, and the users that the source has deleted. */
+  /** The users and settings that the target does not have yet, and the users that the source has deleted. */
   readonly changes: readonly Change[];
   readonly remarks: readonly string[];
   /** The remarks about users and settings in which the target may differ from the source. */
@@ -89,7 +89,7 @@ export async function planAccess(
   };
 }
 
-/** Resolves to the gaps of the plan. */
+/** Copies the users and settings. Resolves to the remarks about those in which the target may differ. */
 export async function copyAccess(context: MigrationContext, state: TargetState): Promise<readonly string[]> {
   const { subjects, changes, gaps } = await planAccess(context, state);
   if (changes.length === 0) return gaps;
@@ -112,7 +112,7 @@ export async function copyAccess(context: MigrationContext, state: TargetState):
   return gaps;
 }
 
-/** Null if the server hides its settings. */
+/** Whether a server has `appendfsync always`; null if it hides its settings. */
 function syncsEachWrite(settings: Reply): boolean | null {
   const values = fieldsOf(settings);
   if (values?.has('appendfsync') !== true) return null;

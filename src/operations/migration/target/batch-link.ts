@@ -16,7 +16,7 @@ import { targetError } from './state.js';
 
 const MAX_BATCHES_IN_FLIGHT = 8;
 const REQUEST_LIMITS = ['proto-max-bulk-len', 'client-query-buffer-limit'];
-/** No server has lower limits. */
+/** The lowest request size limit that a server can have. */
 const MIN_REQUEST_LIMIT_BYTES = 1024 * 1024;
 
 export class BatchLink implements BatchSink {

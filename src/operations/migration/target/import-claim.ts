@@ -17,7 +17,10 @@ export const EMPTYING = encodeCommands([['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
 
 const FUNCTION_FLUSH = encodeCommands([['FUNCTION', 'FLUSH']]);
 
-/** Null if the phase allows a copy. @param hasConsent the operator has given `--replace-copy` */
+/**
+ * Why the migration's phase allows no copy; null if it does.
+ * @param hasConsent the operator has given `--replace-copy`
+ */
 export function phaseProblem({ first, keyCount }: TargetState, hasConsent: boolean): string | null {
   if (first.phase === 'importing') return null;
   if (refusesClients(first))
@@ -39,7 +42,7 @@ export class ImportClaim {
     this.processId = context.platform.random.hex(ID_LENGTH);
   }
 
-  /** It differs for each attempt, because a batch of an earlier connection may still arrive. */
+  /** The writer id. It differs for each attempt, because a batch of an earlier connection may still arrive. */
   get writer(): string {
     return `${this.processId}-${this.attempts}`;
   }
@@ -79,7 +82,7 @@ export class ImportClaim {
   }
 
   /**
-   * Makes room for a new full copy.
+   * Makes room for a full resynchronization.
    * @param keepsFormer false deletes the former copy
    * @param fields further fields of the new copy
    */

@@ -1,4 +1,4 @@
-/** The record travels with the data, so a clone of the target has it too. The record names the target that it belongs to. */
+/** The migration record travels with the data, so a clone of the target has it too. So the record names the target that it belongs to. */
 import * as v from 'valibot';
 import { parseJson } from '../../../base/platform/json-shapes.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
@@ -13,7 +13,7 @@ import type { TargetState } from './state.js';
 
 const ownerShape = v.object({
   label: v.nullable(labelShape),
-  /** Those of the first shard, beginning with its master. */
+  /** The servers of the first shard, starting with its master. */
   servers: v.array(v.object({ host: v.string(), port: v.number() })),
 });
 
@@ -48,7 +48,10 @@ export function restoreSinceCutover(state: TargetState): Comparison | null {
   return comparison.relation === 'contains' ? null : comparison;
 }
 
-/** Both have the present position, because data that have the record have all that came before it. */
+/**
+ * The recorded and the current identity of the target. Both get the current position, because data that contain the record contain all
+ * writes before it.
+ */
 function identitiesIn({ first, shards: { masters } }: TargetState): {
   present: DatasetIdentity;
   recorded: DatasetIdentity;
@@ -64,7 +67,10 @@ function identitiesIn({ first, shards: { masters } }: TargetState): {
   };
 }
 
-/** Without labels, only an original that still runs tells a clone from a target that has failed over or moved. */
+/**
+ * Looks for an original that still runs. Without dataset labels, only that distinguishes a clone from a target that has failed over or
+ * moved.
+ */
 async function findOriginal(
   { servers }: Side,
   { first, shards: { masters } }: TargetState,

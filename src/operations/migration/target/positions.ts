@@ -4,7 +4,10 @@ import type { Position } from '../../backup/format/types.js';
 export interface StreamPosition extends Position {
   /** The database that the stream has selected. */
   readonly database: number;
-  /** Only heartbeats and messages follow, which a failover or a restart may lose. If it is absent, all bytes count as writes. */
+  /**
+   * The offset after the last write. Only heartbeats and messages follow it, which a failover or a restart may lose. If absent, all bytes
+   * count as writes.
+   */
   readonly lastWriteOffset?: number;
 }
 

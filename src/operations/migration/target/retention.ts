@@ -10,7 +10,7 @@ import type { TargetContext } from '../context.js';
 import { KeyReader } from '../source/key-reading.js';
 import { isCompleteCopy, type TargetState } from './state.js';
 
-/** The fields that describe the keys under their own names. */
+/** The record's fields that describe the active copy, whose keys are not renamed. */
 export const COPY_FIELDS =
   /^((position|snapshot):\d+|failure|copy|dataset|layout|streams|scanned|scanEnded)$/;
 export const RETENTION_FIELDS = /^(retained\w*|retention)$/;
@@ -26,7 +26,7 @@ export function fallbackRecords({ records }: TargetState): readonly MigrationRec
 }
 
 export class Retention {
-  /** @param conditions those of the claim */
+  /** @param conditions the compare-and-set conditions of the claim */
   constructor(
     private readonly context: TargetContext,
     private readonly state: TargetState,

@@ -80,7 +80,7 @@ export class TargetState {
     return this.target.platform.hash.sha256Hex(maps.join(' '));
   }
 
-  /** Whether all shards belong to one full copy that has not failed. */
+  /** Whether all shards belong to one full resynchronization that has not failed. */
   get isOneCopy(): boolean {
     return (
       this.failure === undefined &&
@@ -93,7 +93,7 @@ export class TargetState {
     return this.records.some(({ retained }) => retained !== undefined);
   }
 
-  /** The position of each target shard in the stream of a source shard; null until its full copy is complete. */
+  /** The position of each target shard in the stream of a source shard; null until its full resynchronization is complete. */
   positionsOf(stream: number): StreamPosition[] | null {
     const positions = this.records.flatMap((record) => parsePosition(record[`position:${stream}`]) ?? []);
     return this.isOneCopy && positions.length === this.records.length ? positions : null;
@@ -154,19 +154,22 @@ export class TargetState {
     const timeoutMs = String(Math.ceil(Math.min(REPLICA_WAIT_MS, this.target.servers.timeoutMs / 2)));
     for (const [shard, { address, replicas, info }] of this.shards.masters.entries()) {
       if (replicas.length === 0 || info.has('durable_state')) continue;
-      // WAIT covers the writes of its own connection.
+      // Write first, because WAIT covers only the writes of its own connection.
       await this.update(shard, {});
       if (Number(await this.call(shard, ['WAIT', String(replicas.length), timeoutMs])) < replicas.length)
         unavailable(`a replica of ${formatAddress(address)} lags`);
     }
   }
 
-  /** Binds the record to the present servers. */
+  /** The fields that bind the record to the current servers. */
   get owner(): MigrationRecord {
     return ownerFields(this.shards);
   }
 
-  /** Lets clients write. @param fields further changes of the record */
+  /**
+   * Opens the target for writes.
+   * @param fields further changes of the record
+   */
   open(fields: MigrationRecord = {}): Promise<void> {
     return this.inOrder(async (shard, record) => {
       if (refusesClients(record)) await this.update(shard, { phase: 'complete', writer: '', ...fields });

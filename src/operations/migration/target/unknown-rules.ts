@@ -6,7 +6,7 @@ import { unsupportedUser, type SourceAccess } from '../source/access.js';
 
 const COMMAND_RULE = /^\(?([+-]([^)]+))\)?$/;
 
-/** @param askTarget sends requests to a master of the target */
+/** @param queryTarget sends requests to a master of the target */
 export async function withoutUnknownRules(
   shards: readonly SourceAccess[],
   askTarget: (requests: readonly (readonly string[])[]) => Promise<readonly Reply[]>,
@@ -21,7 +21,7 @@ export async function withoutUnknownRules(
   if (!Array.isArray(commands) || !Array.isArray(categories)) return shards;
   const known = new Set([...commands.map(String), '@all', ...categories.map((name) => `@${String(name)}`)]);
   const containers = new Set([...known].filter((name) => name.includes('|')).map(commandOf));
-  // After a command without subcommands, the bar introduces its first argument.
+  // After a command without subcommands, `|` introduces its first argument.
   const isAccepted = (name: string): boolean =>
     known.has(name) ||
     isAbsentCommand(name) ||

@@ -13,12 +13,12 @@ export type DifferenceKind = 'missing' | 'extra' | 'type' | 'value' | 'expiry';
 
 interface Content {
   readonly type: string;
-  /** In a canonical form and order. */
+  /** The value's elements in a canonical form and order. */
   readonly items: readonly string[];
 }
 
 /**
- * The words that count of the commands that rebuild a stream. Redis does not replicate the rest exactly: delivery times and
+ * How many arguments are compared of each command that rebuilds a stream. Redis does not replicate the rest exactly: delivery times and
  * counts, read counters, and consumers without pending entries.
  */
 const STREAM_WORDS: Readonly<Record<string, number | undefined>> = {
@@ -35,7 +35,10 @@ const HYPERLOGLOG_CACHE = /^(HYLL[^]{4})[^]{8}/;
 /** The time that may pass between PTTL and the reading of the clock. */
 const EXPIRY_TOLERANCE_MS = 1000;
 
-/** Null if the key is equal on both sides. @param mayExpireLater the target has applied relative times with a delay */
+/**
+ * How a key differs between the two sides; null if it is equal.
+ * @param mayExpireLater the target has applied relative times with a delay
+ */
 export function differenceOf(
   nowMs: number,
   source: DumpedKey | null,
@@ -44,7 +47,7 @@ export function differenceOf(
 ): DifferenceKind | null {
   const [first, second] = [source, target].map(bodyOf);
   if (first !== second || first === undefined) {
-    // Pieces lack the settings of a stream's producers.
+    // A stream that was read in pieces lacks the settings of its producers.
     const isCompared = (item: string): boolean =>
       (first !== undefined && second !== undefined) || !item.startsWith('["XCFGSET"');
     const [wanted, found] = [source, target].map((dump) => {
@@ -70,12 +73,12 @@ export function differenceOf(
     : 'expiry';
 }
 
-/** Undefined for a value that was read in pieces. */
+/** The body of a DUMP payload; undefined for a value that was read in pieces. */
 function bodyOf(dump: DumpedKey | null): string | null | undefined {
   return dump === null ? null : 'payload' in dump ? dump.payload.slice(0, -FOOTER_BYTES) : undefined;
 }
 
-/** Null for a hash whose fields have all expired. */
+/** The content of a value; null for a hash whose fields have all expired. */
 function contentOf(nowMs: number, dump: DumpedKey): Content | null {
   if ('commands' in dump) {
     const { type, commands } = dump;
@@ -93,7 +96,7 @@ function contentOf(nowMs: number, dump: DumpedKey): Content | null {
   }
 }
 
-/** A scan may return an element twice. */
+/** Sorts the elements and removes duplicates, which a scan may return. */
 function canonical(type: string, found: Iterable<string>): Content | null {
   const all = [...found];
   const items = type === 'list' ? all : all.sort().filter((item, at) => item !== all[at - 1]);

@@ -1,4 +1,4 @@
-/** The differences of a verification, in words. Pure. */
+/** Describes the differences that a verification has found. Pure. */
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { counted } from '../../../base/text/format.js';
 import { MigrationError } from '../errors.js';

@@ -6,8 +6,8 @@ import { KeyReader, mergedLibraries } from '../source/key-reading.js';
 import { differenceOf } from './comparison.js';
 
 /**
- * Ends at the first difference. False also if the source refuses to be read.
- * @param isComplete false: the target has only a part of the keys. Otherwise a key that it lacks may be one that a client has deleted.
+ * Whether both sides have the same data. It stops at the first difference, and is also false if the source refuses to be read.
+ * @param isComplete false: the target has only part of the keys. Otherwise a key that it lacks may be one that a client has deleted.
  */
 export async function haveSameData(context: MigrationContext, isComplete = true): Promise<boolean> {
   try {

@@ -10,7 +10,7 @@ import { peerUsersOf, planHardening } from './plan.js';
 import type { CliPrefixes, Hardening } from './script.js';
 import { askServerFacts, type ServerFacts } from './server-facts.js';
 
-/** Resolves to the reason if no steps are safe now, because they would miss an instance or hide a fault. */
+/** Plans the hardening steps. Resolves to the reason if none is safe now, because they would miss an instance or hide a fault. */
 export async function hardeningOf(
   survey: Survey,
   status: Status,

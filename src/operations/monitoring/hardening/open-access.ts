@@ -1,4 +1,4 @@
-/** Finds the sentinels and cluster buses that ask nobody for a login. Only what an instance shows counts. */
+/** Finds the sentinels and cluster buses that require no login. Only what an instance itself shows counts. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { enumerated } from '../../../base/text/format.js';
@@ -8,13 +8,13 @@ import type { Probe } from '../reading/probe.js';
 import type { Survey } from '../reading/survey.js';
 
 export interface OpenAccess {
-  /** They take administrative commands without a login. */
+  /** The sentinels that accept administrative commands without a login. */
   readonly sentinels: readonly string[];
   /** The nodes whose buses need neither a secret nor a certificate. */
   readonly buses: readonly string[];
 }
 
-/** @param hasCertificate this program shows a client certificate, which may be all that a sentinel asks for */
+/** @param hasCertificate this program presents a client certificate, which may be all that a sentinel requires */
 export async function askOpenAccess(
   platform: ClientPlatform,
   { probes }: Survey,
@@ -39,7 +39,7 @@ export async function askOpenAccess(
   };
 }
 
-/** Null if nothing is open. */
+/** Describes the open access; null if nothing is open. */
 export function openAccessText({ sentinels, buses }: OpenAccess): string | null {
   if (sentinels.length > 0)
     return `No password protects the ${sentinels.length === 1 ? 'sentinel' : 'sentinels'} ${enumerated(sentinels)}, so anybody who can connect can redirect the clients.`;

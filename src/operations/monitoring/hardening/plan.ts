@@ -27,9 +27,9 @@ import type { Permission, ServerFacts } from './server-facts.js';
 const ACKNOWLEDGEMENTS = 'min-replicas-to-acknowledge';
 /** With one replica the master would accept no writes while either server is down. */
 const MIN_REPLICAS = 2;
-/** That of conf/recommended/. */
+/** The failure timeout in conf/recommended/. */
 const RECOMMENDED_TIMEOUT_MS = 3000;
-/** Lowering a timeout below this gains too little for a note. */
+/** A timeout below this gets no note, because lowering it would gain too little. */
 const LONG_TIMEOUT_MS = 10_000;
 const DEFAULT_MAX_LAG_SECONDS = 10;
 
@@ -88,7 +88,7 @@ function refusesConfig({ answer }: Peer): boolean {
   return answer?.settings.size === 0;
 }
 
-/** Notes what keeps some of the servers from a feature. */
+/** Whether all servers support a feature. Adds a note about those that do not. */
 function supportAll(script: Script, servers: readonly Peer[], feature: string): boolean {
   const stock = servers.filter((server) => !isVedette(server));
   const closed = servers.filter(refusesConfig);
@@ -163,7 +163,9 @@ function grant(
   }
 }
 
-/** A server that restarts with `appendonly yes` loads only its AOF, so that must be complete before the setting is saved. */
+/**
+ * Enables the AOF. A server that restarts with `appendonly yes` loads only its AOF, so that must be complete before the setting is saved.
+ */
 function keepLogs({ script }: Context, servers: readonly Server[]): void {
   const isUnfinished = line([
     'grep',
@@ -276,7 +278,7 @@ function closeAccess(script: Script, open: OpenAccess, nodes: readonly Server[])
   );
 }
 
-/** Only the operator knows the longest pause of a healthy master. */
+/** Only adds a note about a long timeout, because only the operator knows the longest pause of a healthy master. */
 function noteLongTimeout(script: Script, groups: readonly Group[]): void {
   for (const { name, electors, takesMs } of groups.filter((group) => group.takesMs > LONG_TIMEOUT_MS)) {
     const change =

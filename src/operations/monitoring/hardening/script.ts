@@ -33,24 +33,24 @@ export class Script {
   /** The changed lines of each server's configuration file. */
   private readonly changes = new Map<Peer, Map<string, string>>();
 
-  /** @param openSentinels they would refuse a password */
+  /** @param openSentinels the sentinels without a password, which would refuse one */
   constructor(
     private readonly prefixes: CliPrefixes,
     private readonly openSentinels: readonly string[],
   ) {}
 
-  /** Steps with the same text are joined. A step without commands is left out. */
+  /** Adds a step. Steps with the same text are merged, and one without commands is left out. */
   step(text: string, commands: readonly string[]): void {
     if (commands.length > 0) this.steps.set(text, [...(this.steps.get(text) ?? []), ...commands]);
   }
 
-  /** Notes that differ only in their instances are joined. */
+  /** Adds a note. Notes that differ only in their instances are merged. */
   note(text: NoteText, about: readonly Peer[] = []): void {
     const key = text('');
     this.notes.set(key, { text, about: [...(this.notes.get(key)?.about ?? []), ...about] });
   }
 
-  /** @param words a command with a subcommand, or INFO */
+  /** @param args a command with a subcommand, or INFO */
   command(
     { address, answer }: Peer,
     words: readonly (string | number)[],

@@ -1,4 +1,4 @@
-/** Asks a server what the steps of `vedette status --harden` depend on, beyond the answers of a survey. The commands only read. */
+/** Queries a server for what the steps of `vedette status --harden` depend on, beyond the responses of a survey. The commands only read. */
 import { ReplyError } from '../../../client/reply.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { fieldsOfMap, printable, type Fields } from '../../../client/reply-text.js';
@@ -17,17 +17,17 @@ const COMMANDS = {
 export type AclRule = keyof typeof COMMANDS;
 
 export interface Permission {
-  /** Null: the server does not show the user of the sentinels. */
+  /** The user with which the sentinels log in; null if the server does not show it. */
   readonly user: string | null;
   readonly rule: AclRule;
   readonly state: 'granted' | 'missing' | 'unknown';
 }
 
 export interface ServerFacts {
-  /** `appendfsync` and `aclfile` */
+  /** The values of `appendfsync` and `aclfile`. */
   readonly settings: Fields;
   readonly ofSentinels: readonly Permission[];
-  /** Those of the user with which the other servers log in. */
+  /** The permissions of the user with which the other servers log in. */
   readonly ofPeers: readonly Permission[];
 }
 

@@ -6,7 +6,7 @@
 import { STEPS, type StepKind } from '../../../failover/steps.js';
 import type { Step } from './failovers.js';
 
-/** A step follows the first step of these kinds, whichever instance has reported it. */
+/** For each kind of step, the kinds whose first occurrence it must follow, whichever instance has reported that. */
 const CAUSES: Readonly<Partial<Record<StepKind, readonly StepKind[]>>> = {
   confirmed: ['suspected'],
   'attempt-started': ['confirmed'],
@@ -19,7 +19,10 @@ const CAUSES: Readonly<Partial<Record<StepKind, readonly StepKind[]>>> = {
 
 const USUAL_ORDER = Object.keys(STEPS);
 
-/** Each instance's steps keep their order. @param steps sorted by time */
+/**
+ * Orders steps by causality. Each instance's steps keep their order.
+ * @param steps sorted by time
+ */
 export function inCausalOrder(steps: readonly Step[]): Step[] {
   const ordered: Step[] = [];
   const queues = new Map<string, Step[]>();
@@ -34,7 +37,7 @@ export function inCausalOrder(steps: readonly Step[]): Step[] {
     });
   while (ordered.length < steps.length) {
     const heads = [...queues.values()].flatMap((queue) => queue.at(0) ?? []).sort(byTime);
-    // Each head waits if a history is incomplete.
+    // If a history is incomplete, no queue's first step may be ready. Fall back to the usual order then.
     const next = heads.find(isReady) ?? heads.sort(byUsualOrder)[0];
     queues.get(next.observer)!.shift();
     placed.add(next);

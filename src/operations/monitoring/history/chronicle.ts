@@ -1,4 +1,4 @@
-/** Collects the steps of failovers from all members, and keeps those of members that restart. */
+/** Collects the steps of failovers from all instances, and keeps those of instances that restart. */
 import { formatAddress } from '../../../client/address.js';
 import { kindOf, STEPS } from '../../../failover/steps.js';
 import { addressIn, fieldsOfMap, numberIn, partsOf } from '../../../client/reply-text.js';
@@ -17,15 +17,15 @@ import {
 
 const MOST_OWN_STEPS = 2000;
 const MOST_PROCESSES = 2000;
-/** INFO rounds the uptime to seconds, and a process needs a moment for its first connections. */
+/** The margin after a process's start. INFO rounds the uptime to seconds, and a process needs some time for its first connections. */
 const START_MS = 2000;
 
 export class Chronicle {
-  /** By the run id of the member's process. */
+  /** The reported steps, by the run id of the instance's process. */
   private readonly told = new Map<string, readonly Step[]>();
   private readonly own: Step[] = [];
 
-  /** Asks a member for its history. Resolves to false if it tells none, like Redis and Valkey. */
+  /** Fetches an instance's history. Resolves to false if it keeps none, like Redis and Valkey. */
   async fetch(probe: Probe): Promise<boolean> {
     const { address: observer, kind } = probe.options;
     const info = probe.reading?.answer?.info;
@@ -72,7 +72,9 @@ export class Chronicle {
   }
 }
 
-/** A member's own words have the address of the replica. For one with another name they are made anew from the fields. */
+/**
+ * The text of a step. An instance's own text has the replica's address, so it is rebuilt from the fields if the replica has another name.
+ */
 function textOf({ event, replica, text }: Step, names: Names): string {
   const name = replica === '' ? '' : names.instance(replica);
   const template = Object.values(STEPS[event].signs).find((words) => words?.includes('{member}'));
@@ -82,14 +84,14 @@ function textOf({ event, replica, text }: Step, names: Names): string {
 function namesIn({ mode, group, byAddress: readings }: Readings, { members, groups }: Status): Names {
   const byAddress = new Map(members.map((member) => [member.address, member]));
   return {
-    // A former member is in no topology any more.
+    // A former instance is no longer in any topology.
     instance: (address) =>
       byAddress.get(address)?.name ??
       group?.nameAt(partsOf(address), readings.get(address)?.kind === 'sentinel' ? 'sentinel' : 'server') ??
       address,
     group: (steps) => {
       if (mode !== 'cluster') return steps.find(({ name }) => name !== '')?.name ?? null;
-      // Nodes know a master by its id, which says nothing to people.
+      // Nodes identify a master by its id, which means nothing to people.
       const nodes = steps.flatMap(({ replica, master }) => [replica, master]);
       const shard = groups.find(({ name }) => nodes.some((node) => byAddress.get(node)?.group === name));
       return shard === undefined ? null : shard.slotCount === undefined ? shardTitle(shard) : shard.name;
@@ -112,7 +114,7 @@ function addressesById({ byAddress }: Readings): Map<string, string> {
   return addresses;
 }
 
-/** A member counts the silence of a master from its own start, so only a later time proves a contact. */
+/** An instance counts a master's silence from its own start, so only a later time proves a contact. */
 function withLastContact(step: Step, observer: Reading | null): Step {
   if (!FAILURE_SIGNS.includes(step.event)) return step;
   const silentMs = step.silentMs ?? (step.event === 'suspected' ? timeoutOf(observer, step.name) : undefined);

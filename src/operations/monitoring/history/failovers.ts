@@ -1,13 +1,13 @@
-/** Joins the steps that the members have seen into failovers. Pure. Each time is that of the member's own clock. */
+/** Joins the steps that the instances have seen into failovers. Pure. Each time is by the instance's own clock. */
 import { formatDuration } from '../../../base/text/format.js';
 import type { HistoryStep } from '../../../failover/history.js';
 import { STEPS, type StepKind } from '../../../failover/steps.js';
 import { inCausalOrder } from './causal-order.js';
 
 export interface Step extends HistoryStep {
-  /** The address of the member that has seen it. */
+  /** The address of the instance that has seen the step. */
   readonly observer: string;
-  /** At a sign of a failure: when that member last heard the master. Absent if it may not have since its own start. */
+  /** For a step that signals a failure: when the observer last heard from the master. Absent if it may not have since its own start. */
   readonly heardMs?: number;
 }
 
@@ -25,16 +25,16 @@ export interface Failover {
   readonly successor: string | null;
   /** `aborted`: a switchover has not replaced a working master. */
   readonly outcome: 'replaced' | 'recovered' | 'aborted' | 'open';
-  /** The epoch in which the successor was elected, if a member tells it. */
+  /** The epoch in which the successor was elected, if an instance reports it. */
   readonly epoch: string | null;
   readonly startMs: number;
   /** The time until the successor was announced. */
   readonly totalMs: number | null;
-  /** All of the above in one line. */
+  /** A one-line summary of the failover. */
   readonly title: string;
   /** The phases that have ended, in their order. */
   readonly phases: readonly { readonly phase: string; readonly ms: number }[];
-  /** In causal order. */
+  /** The failover's steps in causal order. */
   readonly steps: readonly TimelineStep[];
 }
 
@@ -58,9 +58,9 @@ export const FAILURE_SIGNS: readonly StepKind[] = [
   'confirmed',
 ];
 
-/** A member that hears of a failover within this time adds its steps to that failover. */
+/** An instance that hears of a failover within this time adds its steps to that failover. */
 const LATE_STEPS_MS = 60_000;
-/** Steps of different members that are closer than this may be in either order. */
+/** Steps of different instances that are closer than this may be in either order. */
 const CLOCK_MARGIN_MS = 2000;
 /** A switchover that has had no step for so long has no part in a later failure. */
 const IDLE_SWITCHOVER_MS = 5000;
@@ -71,7 +71,7 @@ interface Draft {
   switched: Step | null;
 }
 
-/** The oldest first. */
+/** Groups steps into failovers, oldest first. */
 export function failoversOf(steps: readonly Step[], names = PLAIN_NAMES): Failover[] {
   const drafts: Draft[] = [];
   const current = new Map<string, Draft>();
@@ -109,10 +109,10 @@ function beginsAnother(step: Step, draft: Draft): boolean {
   if (!isFailure && event !== 'attempt-started') return false;
   if (isSwitchover(draft)) return isAborted(draft) || timeMs - steps.at(-1)!.timeMs > IDLE_SWITCHOVER_MS;
   if (!isFailure) return false;
-  // A member that is cut off may have suspected the master long before it failed.
+  // An instance that is cut off may have suspected the master long before it failed.
   if (isOnlySuspicion(draft) && (event === 'fault' || heardMs > steps[0].timeMs + CLOCK_MARGIN_MS))
     return true;
-  // A member that has stopped never withdraws its suspicion.
+  // An instance that has stopped never withdraws its suspicion.
   const recovery = steps.findLast((each) => each.observer === observer);
   return recovery?.event === 'cleared' && timeMs - recovery.timeMs > CLOCK_MARGIN_MS;
 }
@@ -121,7 +121,7 @@ function isSwitchover({ steps }: Draft): boolean {
   return !steps.some(({ event }) => FAILURE_SIGNS.includes(event));
 }
 
-/** Each member that has started an attempt has given it up. */
+/** Whether every instance that has started an attempt has aborted it. */
 function isAborted({ steps }: Draft): boolean {
   const count = (kind: StepKind): number => steps.filter(({ event }) => event === kind).length;
   return count('aborted') >= Math.max(1, count('attempt-started'));
@@ -166,7 +166,7 @@ function phasesOf(steps: readonly TimelineStep[]): Failover['phases'] {
   return Object.entries(STEPS).flatMap(([event, { ends: phase }]) => {
     const end = steps.find((step) => step.event === event);
     if (phase === undefined || end === undefined) return [];
-    // Nodes of Redis reveal no election. The time up to their switch is not that of the announcement.
+    // Redis nodes reveal no election, so the time up to their switch cannot be attributed to the announcement.
     if (event === 'switched' && !steps.some((step) => step.event === 'promoted')) return [];
     const ms = Math.max(0, end.offsetMs - lastMs);
     lastMs += ms;
@@ -183,14 +183,14 @@ function silenceBefore({ silentMs = 0, ...suspicion }: Step): Step {
   };
 }
 
-/** Whether members have missed the master, and nothing has come of it. */
+/** Whether instances have suspected the master, and nothing has come of it. */
 function isOnlySuspicion({ steps }: { readonly steps: readonly Step[] }): boolean {
   return steps.every(({ event }) => ['silent', 'suspected', 'held-back', 'cleared'].includes(event));
 }
 
 /**
- * A member that is cut off suspects all masters. That is its disagreement, and no failover of a master that answers.
- * A failover that was held back stays in the history, because the master may have been down.
+ * Whether a failover is only the suspicion of a cut-off instance, while the master responds. A failover that was held back stays in the
+ * history, because the master may have been down.
  */
 export function isFalseAlarm(failover: Failover, isMasterAnswering: boolean): boolean {
   if (!isOnlySuspicion(failover)) return false;
@@ -199,7 +199,7 @@ export function isFalseAlarm(failover: Failover, isMasterAnswering: boolean): bo
     : !failover.steps.some(({ event }) => event === 'held-back');
 }
 
-/** Joins equal steps into one, at the time of the first. `others` counts the further members that have seen it. */
+/** Merges equal steps into one, at the time of the first. `others` counts the further instances that have seen it. */
 export function joinedSteps({ steps }: Failover): (TimelineStep & { readonly others: number })[] {
   const joined = new Map<string, { first: TimelineStep; observers: Set<string> }>();
   for (const step of steps) {

@@ -5,7 +5,7 @@
 
 export interface ClusterLogEntry {
   readonly timeMs: number;
-  /** A sign in the table of steps. */
+  /** An event name from the table of failover steps. */
   readonly event: string;
   readonly detail: string;
 }

@@ -18,7 +18,7 @@ import type { LiveStep, Nodes } from './signs.js';
 export interface Sighting {
   /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly timeMs: number;
-  /** The name of the member that observed it, or `client`. */
+  /** The name of the instance that observed the step, or `client`. */
   readonly observer: string;
   readonly event: string;
   readonly detail: string;
@@ -29,17 +29,17 @@ export interface LocalMember {
   readonly role: string;
   readonly engine: unknown;
   readonly state: string;
-  /** No fault of the network hits connections to this address. */
+  /** An address of the instance that injected network faults do not affect. */
   readonly address: HostAndPort;
   readonly announced: HostAndPort;
-  /** Absent if the log is not its own. */
+  /** The instance's log file; absent if it has none of its own. */
   readonly logFile?: string;
   call(...args: string[]): Promise<Reply>;
 }
 
 export interface LocalTopology {
   readonly members: readonly LocalMember[];
-  /** Absent in a cluster. */
+  /** The master's name at the sentinels; absent in a cluster. */
   readonly masterName?: string;
   readonly logins: Logins;
   forClients(): ClientPlatform;
@@ -60,12 +60,12 @@ export function discoveryLogins({ server, sentinel }: Logins) {
 }
 
 const LOOK_INTERVAL_MS = 20;
-/** Vedette's nodes publish their suspicions, so they are asked less often by this factor. */
+/** Vedette's nodes publish their suspicions, so they are polled less often by this factor. */
 const PUBLISHING_FACTOR = 5;
 const SHOWN_ID_LENGTH = 8;
 
 export class LocalObserver extends Observer {
-  /** Null in a cluster. */
+  /** Finds the master as a client would; null in a cluster. */
   readonly discovery: MasterDiscovery | null = null;
   private readonly logs = new Map<LocalMember, LogFollower | null>();
   private readonly asked = new Set<LocalMember>();
@@ -121,13 +121,13 @@ export class LocalObserver extends Observer {
     this.timer = null;
   }
 
-  /** Takes in the present state, so that no later step tells of an earlier change. */
+  /** Absorbs the current state, so that no later step reports an earlier change. */
   async catchUp(): Promise<void> {
     await Promise.all([this.discovery?.resolve(), ...[...this.logs.keys()].map((node) => this.ask(node))]);
     this.readLogs();
   }
 
-  /** Its own views are newer than those of a monitor. */
+  /** Ignores a monitor's views, because this observer's own are newer. */
   override takeView(): void {}
 
   reportClient(sign: 'master' | 'lost' | 'counter', detail: string): void {
@@ -140,7 +140,7 @@ export class LocalObserver extends Observer {
     this.report(member, { sign, detail: `${member} ${detail}`.trimEnd(), master: member, member }, timeMs);
   }
 
-  /** Reports the steps that the nodes have logged since the last look. */
+  /** Reports the steps that the nodes have logged since the last poll. */
   readLogs(): void {
     const { clock } = this.platform;
     for (const [node, log] of this.logs) {
@@ -165,7 +165,7 @@ export class LocalObserver extends Observer {
     );
   }
 
-  /** Null for a step that was only inferred. Names stand for the ids of nodes. */
+  /** Converts a step for output, with names instead of node ids. Null for a step that was only inferred. */
   sightingOf({ timeMs, observer, sign, detail }: LiveStep): Sighting | null {
     if (detail === null) return null;
     const nameOfNode = (id: string): string => {

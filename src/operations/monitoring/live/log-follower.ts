@@ -15,7 +15,7 @@ export class LogFollower {
   /** The lines that were completed since the last call. */
   newLines(): string[] {
     const sizeBytes = this.sizeBytes();
-    // A member that starts anew has a new log.
+    // A shorter file means that the instance has restarted with a new log.
     if (sizeBytes < this.readBytes) this.readBytes = 0;
     if (sizeBytes === this.readBytes) return [];
     const added = this.disk.readFileSync(this.path).subarray(this.readBytes);

@@ -1,4 +1,4 @@
-/** Keeps the model and the history of a topology current. It polls the members, and their events make it look at once. */
+/** Keeps the model and the history of a topology current. It polls the instances, and their events trigger an immediate poll. */
 import { EventEmitter } from 'eventemitter3';
 import type { HostAndPort } from '../../../client/address.js';
 import { STEPS } from '../../../failover/steps.js';
@@ -15,9 +15,9 @@ import { Observer } from './observer.js';
 import type { LiveStep } from './signs.js';
 
 const SHORTEST_ROUND_MS = 1000;
-/** A round is longer with many members, so that the cost stays the same. */
+/** A round is longer with many instances, so that the cost stays the same. */
 const ROUND_MS_PER_MEMBER = 20;
-/** So many members are asked for everything in each round, in turn. */
+/** This many instances get a full reading in each round, in turn. */
 const FULL_READINGS = 10;
 /** Changes within this time are shown together. */
 const SETTLING_MS = { failovers: 2, status: 50 };
@@ -33,7 +33,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   private rounds = 0;
   private isStopped = false;
 
-  /** @param observer that of a topology which this program has started; the monitor stops it */
+  /** @param observer the observer of a topology that this program has started; the monitor stops it */
   constructor(
     private readonly platform: ProbePlatform,
     target: Target,
@@ -77,7 +77,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     this.observer.stop();
   }
 
-  /** Those that answer. If the host of a voter has restarted, its old subscription is dead without a sign. */
+  /** The voters that respond. If a voter's host has restarted, its old subscription is dead without any sign of it. */
   private voters(): Map<string, HostAndPort> {
     const answering = [...this.survey.probes].filter(
       ([, { options, reading }]) => options.kind !== 'server' && reading?.answer,
@@ -89,7 +89,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     return this.survey.probes.get(voter)?.reading?.lastAnswer?.info.has('vedette_version') === true;
   }
 
-  /** Keeps the faults of masters, and the steps of members that have no history of their own. */
+  /** Keeps the faults of masters, and the steps of instances that have no history of their own. */
   private note({ sign, detail, member: _member, ...step }: LiveStep): void {
     const epoch = this.epochOf(step, sign, detail);
     const isKept =
@@ -139,7 +139,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     const { address, answer } = probe.reading!;
     if (answer?.cluster) this.observer.takeView(address, answer.cluster.nodes);
     if (Boolean(previous?.answer) !== Boolean(answer)) {
-      // The others may know why it has stopped answering.
+      // The other instances may know why this one has stopped responding.
       if (answer === null) this.readAllSoon();
       else this.fetchHistory(address);
       this.observer.update();

@@ -31,7 +31,7 @@ export interface ObservedTopology {
 
 interface ObserverEvents {
   step: [step: LiveStep];
-  /** A voter has sent a message, or its subscription has begun. It may have steps to tell. */
+  /** A voter has sent a message, or its subscription has started. It may have new steps to report. */
   heard: [voter: string, isMessage: boolean];
 }
 
@@ -91,7 +91,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
     this.emit('step', stepOf(sign, observer, timeMs));
   }
 
-  /** A sign with the id of a node in its detail, as the observing node knows that node. */
+  /** Builds an event with a node's id in its detail, from the observing node's view of that node. */
   protected signOfNode(observer: string, sign: string, detail: string): Sign {
     const node = this.views.get(observer)?.get(detail);
     return node === undefined ? { sign, detail } : signAbout(node, sign, detail);

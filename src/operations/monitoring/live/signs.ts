@@ -1,4 +1,6 @@
-/** Makes steps of the signs that members of every engine give: a sentinel's messages, and changes in a node's view. Pure. */
+/**
+ * Turns the raw events that instances of every engine give into failover steps: a sentinel's messages, and changes in a node's view. Pure.
+ */
 import { formatAddress } from '../../../client/address.js';
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import { kindOf, STEPS } from '../../../failover/steps.js';
@@ -6,15 +8,15 @@ import type { Step } from '../history/failovers.js';
 
 /** A step as an observer has seen it. */
 export interface LiveStep extends Step {
-  /** One of the signs in the table of steps. */
+  /** An event name from the table of failover steps, such as `+sdown`. */
   readonly sign: string;
-  /** The text that came with the sign; null if no member gave the sign, and the step was inferred from a view. */
+  /** The text that came with the event; null if no instance reported it, and the step was inferred from a view. */
   readonly detail: string | null;
-  /** The address of the member that the step is about; empty without one. */
+  /** The address of the instance that the step is about; empty without one. */
   readonly member: string;
 }
 
-/** `master` is empty unless the step belongs to the failover of a master. */
+/** An event as an instance reports it. `master` is empty unless it belongs to the failover of a master. */
 export type Sign = Pick<LiveStep, 'sign' | 'detail'> & Partial<Pick<LiveStep, 'name' | 'master' | 'member'>>;
 
 export type Nodes = ReadonlyMap<string, NodeView>;
@@ -35,7 +37,7 @@ export function stepOf(given: Sign, observer: string, timeMs: number): LiveStep 
   return { timeMs, observer, name, master, event, replica, text, sign, detail, member };
 }
 
-/** Null if only verbose output shows the step. */
+/** The text of a step; null if only verbose output shows it. */
 export function wordsOf(
   { event, sign, detail }: Pick<LiveStep, 'event' | 'sign' | 'detail'>,
   member: string,
@@ -63,7 +65,7 @@ export function signOfMessage(sign: string, detail: string): Sign {
   return { sign, detail, name: words[5] ?? '', master: sign.endsWith('sdown') ? '' : at(6), member: at(2) };
 }
 
-/** A sign about a node. Only a master with slots is replaced. */
+/** An event about a node. Only a master with slots is failed over. */
 export function signAbout(node: NodeView, sign: string, detail: string | null): Sign {
   const member = node.address === null ? '' : formatAddress(node.address);
   return { sign, detail, name: node.id, master: node.slots.length === 0 ? '' : member, member };

@@ -1,6 +1,6 @@
 /**
- * Searches the largest keys at one replica of each master. A master is searched only if it has no replica at all.
- * Writes wait for replicas too, so the search takes small slices, and rests after each for as long as it took.
+ * Searches for the largest keys at one replica of each master. A master is searched only if it has no replica at all. Writes wait for
+ * replicas too, so the search works in small slices, and pauses after each for as long as it took.
  */
 import type { ClientConnection } from '../../../client/connection.js';
 import { reasonOf } from '../../../client/errors.js';
@@ -21,13 +21,13 @@ const KEYS_PER_SLICE = 200;
 const MOST_KEYS = 20;
 
 export class KeySearch {
-  /** A failure is among the problems of the result. */
+  /** Resolves when the search has ended. A failure is listed among the problems of the result. */
   readonly ended: Promise<void>;
   private readonly startMs: number;
   private readonly probes: readonly Probe[];
   private readonly totalKeys: number;
   private readonly problems: string[] = [];
-  /** Their names are bytes. */
+  /** The largest keys so far, with their names as bytes. */
   private largest: LargeKey[] = [];
   private scannedKeys = 0;
   private isRunning = true;

@@ -10,7 +10,7 @@ import type { Load, SlowCommand } from './load.js';
 import { ratesOf } from './rates.js';
 import { askAllInfo, askClients, askSlowLog, dataProbes, type Sample, type SlowEntry } from './sample.js';
 
-/** Rates need two samples this far apart. Requests within this time get the same answer. */
+/** Rates need two samples this far apart. Requests within this time get the same result. */
 const SHORTEST_PERIOD_MS = 1000;
 const LONGEST_PERIOD_MS = 10_000;
 const MOST_SLOW_COMMANDS = 128;
@@ -69,7 +69,7 @@ export class LoadReader {
     };
   }
 
-  /** Resolves to the slow log of the group, if members keep one. */
+  /** Takes a sample of the counters. Resolves to the group's slow log, if its members keep one. */
   private async takeSample(notes: string[]): Promise<readonly SlowEntry[] | null> {
     const { survey, status } = this.topology;
     const atMs = this.nowMs;

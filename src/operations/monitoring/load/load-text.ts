@@ -1,11 +1,11 @@
-/** The words and tables for the load, which the terminal and the page share. Pure. */
+/** The texts and tables for the load, which the terminal and the dashboard share. Pure. */
 import { enumerated, formatBytes, formatDuration } from '../../../base/text/format.js';
 import type { LargestKeys, Load, Memory, SlowCommand, Waits } from './load.js';
 
 export interface Table {
   /** The first column is the `subject`. It has the text of clients, which may be long. */
   readonly columns: readonly (readonly [title: string, kind: 'subject' | 'text' | 'number'])[];
-  /** The weights are for bars. */
+  /** The rows. Their weights set the lengths of bars. */
   readonly rows: readonly { readonly cells: readonly string[]; readonly weight: number }[];
 }
 
@@ -131,7 +131,7 @@ export function formatShortTime(ms: number): string {
   return ms < 10 ? `${formatCount(ms)} ms` : formatDuration(ms);
 }
 
-/** `2.5`, `12,345`. */
+/** Formats a count, such as `2.5` or `12,345`. */
 export function formatCount(count: number): string {
   if (count < 10) return String(Math.round(count * 10) / 10);
   return String(Math.round(count)).replace(/\B(?=(\d{3})+$)/g, ',');

@@ -1,20 +1,20 @@
-/** The load of a topology, as `vedette load`, the page and `/load.json` have it. All texts are printable. */
+/** The load of a topology, as `vedette load`, the dashboard and `/load.json` show it. All texts are printable. */
 
 export interface Load {
   readonly timeMs: number;
-  /** The rates and the waits are those of this time before. */
+  /** The rates and the latencies cover this period, which ends now. */
   readonly periodMs: number;
-  /** At the masters; the busiest first. */
+  /** The commands at the masters, the busiest first. */
   readonly commands: readonly (Work & { readonly name: string })[];
-  /** At all servers; the busiest first. */
+  /** The clients of all servers, the busiest first. */
   readonly clients: readonly (Work & ClientSource)[];
-  /** At the proxies of `vedette serve`; null for other topologies. */
+  /** The latencies at the proxies of `vedette serve`; null for other topologies. */
   readonly waits: Waits | null;
-  /** For each master. */
+  /** The memory use of each master. */
   readonly memory: readonly Memory[];
-  /** The newest first. */
+  /** The slow commands, newest first. */
   readonly slowLog: readonly SlowCommand[];
-  /** Null until a search is requested. */
+  /** The largest keys; null until a search is requested. */
   readonly largestKeys: LargestKeys | null;
   /** If false, the slow log has no arguments, and no search can be requested. */
   readonly showsKeys: boolean;
@@ -24,7 +24,7 @@ export interface Load {
 
 export interface Work {
   readonly callsPerSecond: number;
-  /** 1 is all the time of one server. */
+  /** The share of time spent, where 1 is all the time of one server. */
   readonly busyShare: number;
 }
 
@@ -44,7 +44,7 @@ export interface Waits {
 
 export interface Memory {
   readonly server: string;
-  /** The part that counts for the limit. */
+  /** The memory that counts against the limit. */
   readonly usedBytes: number;
   readonly limitBytes: number | null;
   readonly policy: string;

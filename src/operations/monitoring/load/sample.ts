@@ -1,4 +1,4 @@
-/** The counters of the servers and proxies at one moment, and the questions for them. */
+/** The counters of the servers and proxies at one point in time, and the queries that read them. */
 import { fieldsOfValue } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
@@ -15,7 +15,7 @@ export interface Counts {
   readonly microseconds: number;
 }
 
-/** Its texts are bytes. */
+/** One entry of a slow log. Its texts are bytes. */
 export interface SlowEntry {
   readonly id: number;
   readonly server: string;
@@ -29,17 +29,17 @@ export interface SlowEntry {
 /** The part of the load that the members of `vedette serve` know. */
 export interface MembersLoad {
   readonly waits: readonly ProxyWaits[];
-  /** Null if no member has told it. */
+  /** The group's slow log; null if no member has reported it. */
   readonly slowLog: readonly SlowEntry[] | null;
   readonly notes: readonly string[];
 }
 
 export interface ServerSample {
   readonly name: string;
-  /** On the monotonic clock. */
+  /** When the sample was taken, on the monotonic clock. */
   readonly atMs: number;
   readonly info: Fields;
-  /** Null if the server does not tell them. */
+  /** The counters by client source; null if the server does not report them. */
   readonly clients: ReadonlyMap<string, Counts & ClientSource> | null;
 }
 
@@ -51,12 +51,12 @@ export interface Sample {
 
 const SOURCE_LINE = /^(host=(.*) name=([^ ]*) user=([^ ]*)) connections=(\d+) cmds=(\d+) usec=(\d+)$/gm;
 
-/** One for each server. The survey may have two: by its name and by its address. */
+/** One probe for each server. The survey may have two: by its name and by its address. */
 export function dataProbes({ probes }: Survey, { members }: Status): Probe[] {
   return members.flatMap(({ role, address }) => (role === 'sentinel' ? [] : (probes.get(address) ?? [])));
 }
 
-/** Null if the server does not answer. The probe's next reading tells why. */
+/** All of a server's INFO; null if it does not respond. The probe's next reading shows why. */
 export async function askAllInfo(probe: Probe): Promise<Fields | null> {
   const reply = await answerOf(probe, 'INFO', 'all');
   return typeof reply === 'string' ? fieldsOfLines(reply) : null;
@@ -75,7 +75,7 @@ export async function askClients(probe: Probe): Promise<ServerSample['clients']>
   );
 }
 
-/** Null if the server does not tell it. */
+/** A server's slow log; null if it does not report it. */
 export async function askSlowLog(probe: Probe, server: string, most: number): Promise<SlowEntry[] | null> {
   const reply = await answerOf(probe, 'SLOWLOG', 'GET', String(most));
   if (!Array.isArray(reply)) return null;
@@ -92,7 +92,7 @@ export async function askSlowLog(probe: Probe, server: string, most: number): Pr
     }));
 }
 
-/** A server that is known to be silent is not asked, so that it delays no answer. */
+/** Sends a command, except to a server that is known to be unresponsive, so that it delays nothing. */
 export async function answerOf(probe: Probe, ...args: string[]): Promise<Reply> {
   const reply = probe.reading?.answer ? await probe.askIfAllowed(args) : null;
   return reply instanceof ReplyError || isError(reply) ? null : reply;

@@ -1,5 +1,5 @@
 /**
- * Makes the model of a topology from the answers of its instances, in three steps: what was observed (`facts/`), what that means
+ * Builds the model of a topology from the responses of its instances, in three steps: what was observed (`facts/`), what that means
  * (`findings/`, `diagnoses/`, `causes/`), and what to do (`advice/`). Pure.
  */
 import type { Readings } from '../reading/reading.js';
@@ -19,7 +19,7 @@ import type { Status } from './status.js';
 import { nameAt, type Topology } from './topology.js';
 import { rememberedTopology, standaloneTopology } from './unwatched-topology.js';
 
-/** @param cli the words that begin a command of vedette-cli for these instances, with their options for TLS */
+/** @param cli the start of a vedette-cli command line for these instances, with their TLS options */
 export function assess(readings: Readings, cli: readonly string[]): Status {
   if (readings.group !== undefined) return assessGroup(readings.group, readings, cli);
   const scene = sceneOf(readings, topologyOf(readings), new Shell(cli, readings));

@@ -1,4 +1,4 @@
-/** The ends of the certificates of a member. Pure. */
+/** The expiry times of an instance's certificates. Pure. */
 import { numberIn, type Fields } from '../../../client/reply-text.js';
 
 export interface CertificateEnd {

@@ -82,14 +82,14 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
   };
 }
 
-/** Null if the node would take part in a failover. A node that cannot save its file ends at the first change of it. */
+/** Why a node would take no part in a failover; null if it would. A node that cannot save nodes.conf exits at its next change. */
 export function whyNodeIsAbsent(node: Peer): string | null {
   if (!node.isAlive) return 'is down';
   if (node.isSuspected) return 'is unreachable from the others';
   return fileProblem(node);
 }
 
-/** How a replica that cannot win may stop the others. Those that know `CONFIG CKFAILOVER` do not ask for votes then. */
+/** How a replica that cannot win may block the others. Those that support `CONFIG CKFAILOVER` request no votes in that case. */
 function harmOfCutOff(replica: Candidate, { limits }: Group): string | null {
   if (fileCheck(replica) === null) return 'its attempts may keep the others from winning';
   return limits.membersOnly ? 'it keeps the others from winning if it alone has the last write' : null;
@@ -118,7 +118,7 @@ function doubtsAbout(winner: Peer, supporters: readonly Peer[], needed: number):
   const unheard = supporters.filter(({ answer }) => answer === null);
   if (supporters.length >= needed && supporters.length - unheard.length < needed)
     doubts.push({ text: 'whether enough masters would vote', members: unheard, isDecisive: true });
-  // Stock nodes cannot be asked, and their clusters could never be healthy if the verdict rested on it.
+  // Stock nodes cannot be checked, and their clusters could never be healthy if the verdict depended on that.
   const unasked = [winner, ...supporters].filter((node) => node.answer !== null && fileCheck(node) === null);
   if (unasked.length > 0)
     doubts.push({ text: 'whether the nodes can save their files', members: unasked, isDecisive: false });

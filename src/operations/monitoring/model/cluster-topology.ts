@@ -31,15 +31,15 @@ import {
 
 /** The time from the end of `cluster-node-timeout` to the first write, as `vedette compare` measures it. */
 const FAILOVER_MS = { fast: 100, vedette: 1000, stock: 1700 };
-/** Gossip passes on the times of replies from other clocks, and nodes accept those that are so far ahead. */
+/** Gossip carries PONG times from other clocks, and nodes accept those that are up to this far ahead. */
 const CLOCK_ERROR_MS = 500;
 const DURABLE_PATIENCE_MS = 1000;
-/** A node that has never heard another one reports a time in 1970. */
+/** A longer silence is bogus: a node that has never heard from another reports a time in 1970. */
 const LONGEST_SILENCE_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 const NO_OWNER = -1;
 
 interface Node extends Server {
-  /** Its own line in CLUSTER NODES. If it does not answer, its line at another node. */
+  /** The node's own line in CLUSTER NODES or, if it does not respond, its line at another node. */
   readonly line: NodeView;
 }
 
@@ -149,14 +149,14 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
   return nodes.sort((a, b) => compareAddresses(a.address, b.address));
 }
 
-/** The newest comes first. */
+/** The last known views of the nodes, newest first. */
 function lastViewsIn(readings: Iterable<Reading>): ClusterView[] {
   return [...readings].flatMap(({ lastAnswer }) => lastAnswer?.cluster ?? []).sort((a, b) => b.atMs - a.atMs);
 }
 
 /**
- * Whether the first node that has shown its view since then has a link to this one. A stock node shows each attempt to
- * connect as a link, so the replicas of that node must not have lost theirs.
+ * Whether the first node that has shown its view since `sinceMs` has a link to this one. A stock node shows each connection attempt as a
+ * link, so this node's replicas must not have lost theirs either.
  */
 function isLinked(id: string, answers: readonly Answer[], sinceMs: number): boolean {
   const witness = answers.find(({ cluster }) => cluster!.atMs >= sinceMs && cluster!.nodes.has(id));
@@ -218,7 +218,7 @@ function shard(master: Node, nodes: readonly Node[], masters: readonly Node[]): 
     const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';
     const candidate = candidateOf(replica, [master, ...nodes], { priority: 1, preferredZone });
     if (replica.answer !== null || !isDurable) return candidate;
-    // Nothing is known against it. The election reports that as a doubt.
+    // Assume that the replica is in sync, because nothing is known against it. The election reports that as a doubt.
     return { ...candidate, facts: { ...candidate.facts, durable: { isMember: true, historyTerm: null } } };
   });
   // The settings of the replica decide when it asks for votes.

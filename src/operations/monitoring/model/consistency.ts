@@ -5,7 +5,7 @@ import { numberIn, type Fields } from '../../../client/reply-text.js';
 import type { ConsistencyStatus, Status } from './status.js';
 import type { Group } from './topology.js';
 
-/** In the order of their values in the metric. */
+/** The outcomes, in the order of their values in the metric. */
 export const CONSISTENCY_OUTCOMES = ['consistent', 'incomplete', 'inconsistent'] as const;
 
 /** The newest result that a server of the group knows; undefined before the first check. */

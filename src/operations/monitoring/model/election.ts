@@ -1,4 +1,4 @@
-/** The outcome of a failover after the loss of some members, as the files *-election.ts predict it. */
+/** The outcome of a failover after the loss of some instances, as the files *-election.ts predict it. */
 import type { CheckResult } from '../../../failover/checks.js';
 import { describeRefusal, type Ranking } from '../../../failover/replica-ranking.js';
 import { numberIn } from '../../../client/reply-text.js';
@@ -12,12 +12,12 @@ import { wouldWin } from './trial-election.js';
 
 /** Something that this program could not find out. */
 export interface Doubt {
-  /** Continues "It could not be checked". */
+  /** A clause that continues "It could not be checked". */
   readonly text: string;
   readonly members: readonly Peer[];
-  /** The verdict rests on it. */
+  /** Whether the verdict depends on this doubt. */
   readonly isDecisive: boolean;
-  /** The trial was allowed, but the group has changed since. */
+  /** The dry run was allowed, but the group has changed since. */
   readonly isOutdated?: boolean;
 }
 
@@ -30,12 +30,12 @@ export interface Election {
   readonly directed: readonly Candidate[];
   /** Attempts that may come first and fail, each of which delays the failover. */
   readonly delays: readonly { readonly text: string; readonly member: Peer }[];
-  /** Most voters would hold this replica to be down when it has become the master. */
+  /** Whether most voters would consider this replica down once it has become the master. */
   readonly losesSight: (winner: Candidate) => boolean;
   readonly doubts: readonly Doubt[];
 }
 
-/** @param lost the members that fail together with the master */
+/** @param lost the instances that fail together with the master */
 export type Elect = (group: Group, lost: ReadonlySet<Peer>) => Election;
 
 export function refusedIn({ refused }: Ranking): Verdict['refused'] {
@@ -46,7 +46,7 @@ export function refusedIn({ refused }: Ranking): Verdict['refused'] {
 }
 
 /**
- * The member's own check of its files; null if it has made none.
+ * The instance's own check of its files; null if it has made none.
  * @param name the master's name for a sentinel
  */
 export function fileCheck({ answer }: Peer, name = ''): CheckResult | null {
@@ -54,7 +54,7 @@ export function fileCheck({ answer }: Peer, name = ''): CheckResult | null {
   return checks.find(({ code }) => code !== 'ok') ?? checks.at(0) ?? null;
 }
 
-/** Null unless the member has found that it cannot save. */
+/** Why an instance cannot save its files; null unless it has found that. */
 export function fileProblem(member: Peer, name = ''): string | null {
   const check = fileCheck(member, name);
   return check === null || check.code === 'ok' ? null : `cannot save its file (${check.reason})`;
@@ -70,7 +70,7 @@ export function reaches(node: Peer, other: Peer): boolean {
   return line !== undefined && line.isConnected && !isSuspected(line);
 }
 
-/** The result of a durable replica's trial question to another one; null if it has made none. */
+/** The result of a durable replica's dry-run request to another one; null if it has made none. */
 export function linkCheck({ answer }: Server, other: Server): CheckResult | null {
   const id = other.info.get('durable_member');
   return (
@@ -78,14 +78,14 @@ export function linkCheck({ answer }: Server, other: Server): CheckResult | null
   );
 }
 
-/** False if the one server is known to be unable to replicate from the other. */
+/** False if `replica` is known to be unable to replicate from `master`. */
 function canFollow(replica: Server, master: Server): boolean {
   const isSameUser = settingOf(replica, 'masteruser') === settingOf(master, 'masteruser');
   if (linkCheck(replica, master)?.code === 'no-answer') return false;
   return canLogIn(replica, master) && !(isSameUser && master.answer?.checks.rights?.servesReplicas === false);
 }
 
-/** False if the other server is known to refuse the `masteruser` or `masterauth` of the one. */
+/** False if `master` is known to refuse the `masteruser` or `masterauth` of `replica`. */
 export function canLogIn(replica: Server, master: Server): boolean {
   return replicaLogin(replica, master).value !== false;
 }
@@ -107,12 +107,12 @@ export function missingConsent(
   if (!group.limits.membersOnly || candidate.facts.durable?.isMember !== true) return null;
   if (fileProblem(candidate) !== null) return `it ${fileProblem(candidate)}`;
   const { master } = group;
-  // A master that runs and has stopped leading answers too, if it can save its promise.
+  // A master that runs but has stopped leading also responds, if it can save its vote.
   const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
   const copies = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
   if ((numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked) {
     if (copies === 1) return 'no replica is in sync with the master';
-    // A stale copy has a stale record. It learns that from the witness, which this program does not ask.
+    // A stale replica has a stale group record. It learns that from the witness, which this program does not query.
     const refusal = candidate.info.get('durable_refusal') ?? '';
     if (master.answer === null && refusal !== '') return refusal;
   }
@@ -141,7 +141,7 @@ function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): 
   );
 }
 
-/** Null if the member would answer the candidate's question. */
+/** Why a member would not respond to the candidate's vote request; null if it would. */
 export function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
   if (member === candidate) return null;
   const code = linkCheck(candidate, member)?.code ?? 'ok';

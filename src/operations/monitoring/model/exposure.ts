@@ -4,7 +4,7 @@ import { formatDuration } from '../../../base/text/format.js';
 import type { Scene } from './findings/rule.js';
 import { numberSetting, type Group } from './topology.js';
 
-/** Undefined if all groups are durable, or have no failover. With several groups it has the worst figures. */
+/** Describes the possible data loss, with the worst figures of all groups. Undefined if all groups are durable, or have no failover. */
 export function exposureOf({ groups, readings }: Scene): string | undefined {
   const plain = groups.filter(({ limits }) => !limits.membersOnly);
   if (plain.length === 0 || readings.mode === 'standalone') return undefined;

@@ -48,7 +48,7 @@ export function failsOverOnRefusal({ replicas, electors, voters }: Group): boole
   return !replicas.every(isBarred) && (electors !== 'sentinels' || voters.some(isVedette));
 }
 
-/** Its settings keep it from taking over. A replica without a dataset reports the priority 0 whatever they are. */
+/** Whether a replica's settings keep it from taking over. A replica without a dataset reports priority 0 whatever they are. */
 function isBarred(replica: Candidate): boolean {
   const { answer, facts, info } = replica;
   if (answer?.cluster?.myself.flags.has('nofailover') === true) return true;

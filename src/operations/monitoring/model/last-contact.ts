@@ -3,7 +3,7 @@ import { maxOf } from '../../../base/platform/arrays.js';
 import { numberIn } from '../../../client/reply-text.js';
 import type { Answer, Reading } from '../reading/reading.js';
 
-/** INFO rounds the uptime to seconds, and is not asked at the same moment as the view. */
+/** The margin after a process's start. INFO rounds the uptime to seconds, and is not read at the same time as the view. */
 const START_MS = 2000;
 
 /** Whether a time on the monotonic clock is after the start of the process that has answered. */

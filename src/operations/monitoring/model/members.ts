@@ -1,4 +1,4 @@
-/** The rows of the members. Pure. */
+/** The rows of the status table, one for each instance. Pure. */
 import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
 import { replicationLink } from './facts/links.js';
 import { progressIn } from '../../../member/model/progress.js';
@@ -6,7 +6,7 @@ import { lagOf } from './replica-facts.js';
 import type { MemberState, MemberStatus } from './status.js';
 import type { Peer, Server, Topology } from './topology.js';
 
-/** Each master before its replicas, then the other nodes and the sentinels. */
+/** The rows in order: each master before its replicas, then the other nodes and the sentinels. */
 export function membersOf({
   groups,
   spares,
@@ -20,7 +20,7 @@ export function membersOf({
       ...[...replicas, ...outsiders].map((replica) => ({
         ...serverRow(replica, 'replica', name),
         ...lagOf(replica, master),
-        // It runs, although nobody reaches the address that it announces.
+        // The replica runs, although nobody reaches the address that it announces.
         ...(!replica.isAlive &&
           replicationLink(master, replica).value === true && { state: 'unreachable' as const }),
       })),

@@ -9,7 +9,10 @@ export interface Preferences {
   readonly preferredZone: string;
 }
 
-/** A replica confirms its position each second, and the master sends PING every ten seconds by default. */
+/**
+ * A link counts as silent after this time. A replica acknowledges its position each second, and the master sends PING every ten seconds by
+ * default.
+ */
 const SILENT_SECONDS = 4;
 
 export function candidateOf(replica: Server, group: readonly Server[], preferences: Preferences): Candidate {
@@ -53,8 +56,8 @@ function replicaFacts(
   const own =
     numberIn(isOutdated ? master.info : info, isOutdated ? 'master_repl_offset' : 'slave_repl_offset') ?? 0;
   const produced = master.answer === null ? null : numberIn(master.info, 'master_repl_offset');
-  // The servers were not asked at the same moment, so a replica may be ahead of its master's answer. The next write
-  // leaves a replica without a link behind.
+  // The servers were not queried at the same time, so a replica may be ahead of its master's response. The next write leaves a replica
+  // without a link behind.
   const offset = produced === null ? own : Math.min(own, isLinked === true ? produced : produced - 1);
   return {
     name: replica.address,
@@ -74,7 +77,7 @@ function replicaFacts(
   };
 }
 
-/** Whether a replica has the master's dataset. That is assumed if one of them does not tell. */
+/** Whether a replica has the master's dataset. That is assumed if one of them does not report it. */
 function hasDataOf(info: Fields, master: Server): boolean {
   if (info.get('empty_master') === 'refused') return true;
   const id = info.get('master_replid');
@@ -98,7 +101,7 @@ export function lagOf(replica: Server, master: Server): Lag {
   const isLinked = replica.info.get('master_link_status') === 'up' && hasDataOf(replica.info, master);
   if (produced === null || !isLinked || !replica.isAlive) return { lagBytes: null, lagSeconds: null };
   const line = listedReplicas(master.info).get(replica.address);
-  // Both offsets are from the past, so the greater one is nearer to the truth.
+  // Both offsets are from the past, so the higher one is closer to the truth.
   const received = Math.max(numberIn(line, 'offset') ?? 0, numberIn(replica.info, 'slave_repl_offset') ?? 0);
   return {
     lagBytes: Math.max(0, produced - received),

@@ -68,7 +68,7 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
   }
 }
 
-/** Open connections outlive a certificate, those of this program too, so no trial shows its end. */
+/** Finds expired certificates. Open connections outlive a certificate, including those of this program, so no dry run shows its expiry. */
 export function* expiredCertificates(servers: readonly Server[], timeMs: number): Iterable<Risk> {
   for (const server of servers) {
     if (!certificateEnds(server.info, timeMs).some(({ use, leftMs }) => use === 'server' && leftMs <= 0))
@@ -147,14 +147,14 @@ function* risksAt(
   };
 }
 
-/** No command removes a password. */
+/** The step that gives a replica its master's password. No command removes a password. */
 export function equalPassword(replica: Server, master: Server, shell: Shell): Step {
   return settingOf(master, 'requirepass') === ''
     ? advice('Give all servers the same requirepass, or none of them.')
     : shell.set(replica, 'requirepass', PASSWORD);
 }
 
-/** The voters turn against a master that takes writes, but cannot replace it. */
+/** The risk that the voters suspect a master that accepts writes, but cannot replace it. */
 export function* wrongSuspicion({ master, electors }: Group): Iterable<Risk> {
   if (electors !== 'sentinels' || !master.isSuspected || electsByItself(master)) return;
   yield {
@@ -166,7 +166,7 @@ export function* wrongSuspicion({ master, electors }: Group): Iterable<Risk> {
   };
 }
 
-/** The loss beyond the last moments of writes, which asynchronous replication always risks. */
+/** The loss beyond the last few writes, which asynchronous replication always risks. */
 function lossAt({ name, answer, info, facts, isLinked, isHolder }: Candidate, master: Server): string | null {
   if (facts.dataGeneration === 0) {
     const isEmpty = answer !== null && keyCount(info, 'keys') === 0;
@@ -180,7 +180,7 @@ function lossAt({ name, answer, info, facts, isLinked, isHolder }: Candidate, ma
   return `${name} has had no link to the master${since}, so all writes since then would be lost`;
 }
 
-/** Replication does not copy users. */
+/** The users that could not log in at the winner, because replication does not copy users. */
 function lockedOutAt(winner: Server, master: Server): string[] {
   const [own, usual] = [winner, master].map(({ answer }) => answer?.checks.rights?.users);
   if (!own || !usual) {

@@ -19,7 +19,7 @@ import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } 
 import { isVedette, type Candidate, type Group, type Peer } from './topology.js';
 import { acknowledgementsAt, hasFailedDisk, refusesPing } from './writes.js';
 
-/** Vedette's sentinels send the order alone if a server refuses the rest of the transaction. */
+/** The commands that Vedette's sentinels need. They send REPLICAOF alone if a server refuses the rest of the transaction. */
 const NEEDED_BY_VEDETTE: ReadonlySet<string> = new Set(['INFO', 'SLAVEOF']);
 /** Sentinels name their connections after so many characters of their ids. */
 const NAMED_ID_LENGTH = 8;
@@ -28,11 +28,11 @@ const NAMED_ID_LENGTH = 8;
 interface Leader {
   readonly sentinel: Peer;
   readonly votes: Election['votes'];
-  /** Its supporters that do not answer this program. */
+  /** The leader's supporters that do not respond to this program. */
   readonly unheard: readonly Peer[];
   readonly ranking: Ranking;
   readonly winner: Candidate | undefined;
-  /** The replicas that it would turn to if the winner found no followers in a durable group. */
+  /** The replicas that the leader would turn to if the winner found no followers in a durable group. */
   readonly substitutes: readonly Candidate[];
 }
 
@@ -54,7 +54,7 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
     ...new Set(leaders.flatMap(({ winner, substitutes }) => (winner ? [winner, ...substitutes] : []))),
   ];
   const unheard = voters.filter((voter) => voter.isAlive && voter.answer === null && !lost.has(voter));
-  // Among Vedette's sentinels one that gives up lets the next one stand at once.
+  // Among Vedette's sentinels, one that aborts lets the next become a candidate immediately.
   const areAllOurs = voters.every((voter) => voter.lastAnswer === null || isVedette(voter));
   const spoilers = areAllOurs ? [] : electable.filter(({ winner }) => winner === undefined);
   const mayOrder = (replica: Candidate): boolean =>
@@ -89,7 +89,7 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
   };
 }
 
-/** No sentinel tells its view. Those that run may still fail over. */
+/** The prediction when no sentinel reports its view. Those that run may still fail over. */
 function unwatchedElection({ voters, replicas, limits }: Group, lost: ReadonlySet<Peer>): Election {
   const running = voters.filter((voter) => voter.isAlive && !lost.has(voter));
   const ranking = rankReplicas(
@@ -167,7 +167,7 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
   };
 }
 
-/** When the master has lost the data, a sentinel prefers a stale copy to none. */
+/** When the master has lost the data, a sentinel prefers a stale replica to none. */
 function historyProblemOf(
   replica: Candidate,
   view: SentinelView,
@@ -197,7 +197,7 @@ function findsMaster({ facts }: Candidate): boolean {
   return facts.durable?.isMember === true;
 }
 
-/** As {@link orderCheck}, for the sentinel's present connection, which may have logged in before the password changed. */
+/** Like {@link promotionCheck}, for the sentinel's current connection, which may have logged in before the password changed. */
 function presentCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
   const check = orderCheck(sentinel, name, replica);
   // A stock sentinel does not show its `rename-command`, so it may know the new name.
@@ -207,7 +207,7 @@ function presentCheck(sentinel: Peer, name: string, replica: Candidate): CheckRe
   return hasOldLogin ? checkByServer(sentinel, replica) : check;
 }
 
-/** A promotion ends the connections of the sentinels, so an old login is of no use afterwards. */
+/** Whether a sentinel can still log in after a promotion, which closes its connections, so that an old login is of no use. */
 function seesAfterPromotion(sentinel: Peer, name: string, replica: Candidate): boolean {
   const code = orderCheck(sentinel, name, replica)?.code;
   return code !== 'login-refused' && code !== 'no-answer';
@@ -224,7 +224,7 @@ function votesNeeded(view: SentinelView): number {
   return Math.max(numberIn(view.fields, 'quorum') ?? 1, majorityOf(knownSentinelCount(view)));
 }
 
-/** Null if the sentinel would take part in a failover of that master. */
+/** Why a sentinel would take no part in a failover of a master; null if it would. */
 export function whyNoVote(sentinel: Peer, name: string): string | null {
   if (!sentinel.isAlive) return 'is down';
   if (sentinel.answer === null) return null;
@@ -239,7 +239,7 @@ export function whyNoVote(sentinel: Peer, name: string): string | null {
   return isMissing ? 'cannot save its file' : null;
 }
 
-/** The reply that a replica would give to a sentinel's order; null if neither of them tells. */
+/** The reply that a replica would give to a sentinel's promotion command; null if neither of them reports it. */
 export function orderCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
   const view = viewOf(sentinel, name);
   if (view === undefined) return null;

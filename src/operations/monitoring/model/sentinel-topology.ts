@@ -40,7 +40,7 @@ interface Watcher {
   readonly view: SentinelView;
 }
 
-/** The fields that a sentinel has for another member, and the answer that they are part of. */
+/** The fields that a sentinel has for another instance, and the response that they are part of. */
 interface Opinion {
   readonly fields: Fields;
   readonly answer: Answer;
@@ -125,7 +125,7 @@ function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[
   return peers.sort((a, b) => compareAddresses(a.address, b.address));
 }
 
-/** Whether a sentinel has heard from a member that does not answer this program. */
+/** Whether a sentinel has heard from an instance that does not respond to this program. */
 function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): boolean {
   return opinions.some(({ fields, answer: { atMs } }) => {
     // A view from before the problem says nothing about it.
@@ -144,7 +144,10 @@ function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number
   return times.sort((a, b) => a - b).at(0) ?? null;
 }
 
-/** A sentinel counts anew after its start, a failover or a reset, and lacks a server's id until that answers. Its file has the ids of sentinels. */
+/**
+ * The times at which sentinels have really heard from an instance. A sentinel restarts its count after its start, a failover or a reset,
+ * and lacks a server's id until that responds. Its file has the ids of sentinels.
+ */
 function contactsIn(opinions: readonly Opinion[], clockShiftMs: number): number[] {
   return opinions.flatMap(({ fields, answer }) => {
     const heardMs = answer.atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
@@ -260,7 +263,10 @@ function groupOf(
   };
 }
 
-/** One sentinel's verdict is enough, because advice for a replica could destroy another group's data. */
+/**
+ * Whether a server belongs to another group. One sentinel's verdict is enough, because advice for a replica could destroy that group's
+ * data.
+ */
 function strangerOf(server: Server, master: Server, watchers: readonly Watcher[]): Stranger | null {
   const holds = watchers.flatMap(({ view }) => holdAt(view, server, master) ?? []);
   const hold =

@@ -4,7 +4,7 @@ import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js'
 import type { SentinelView } from '../reading/reading.js';
 import type { Peer } from './topology.js';
 
-/** A member that has left a PING without a valid reply for so long will be suspected, however long the timeout is. */
+/** An instance that has left a PING without a valid reply for this long will be suspected, however long the timeout is. */
 export const OVERDUE_PING_MS = 3000;
 /** Sentinels send PING at least once a second. */
 const TWO_PINGS_MS = 2000;
@@ -29,7 +29,7 @@ export function unverifiedSentinels({ fields }: SentinelView): string[] {
   return fields.get('unverified-sentinels')?.split(',') ?? [];
 }
 
-/** The sentinel itself included. */
+/** The number of sentinels that a sentinel knows, including itself. */
 export function knownSentinelCount(view: SentinelView): number {
   return view.sentinels.length + unverifiedSentinels(view).length + 1;
 }
@@ -48,7 +48,7 @@ export function isReached(fields: Fields): boolean {
   return !flagsOf(fields).some((flag) => flag === 's_down' || flag === 'disconnected');
 }
 
-/** The member replies to PING, but with an error. */
+/** Whether an instance replies to a sentinel's PING, but with an error. */
 export function isPingRefused(fields: Fields, forMs?: number): boolean {
   const ageOf = (name: string): number => numberIn(fields, name) ?? NaN;
   const refusedMs = ageOf('last-ok-ping-reply') - ageOf('last-ping-reply');

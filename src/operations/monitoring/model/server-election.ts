@@ -10,7 +10,7 @@ export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election 
   const works = (voter: Peer): boolean => voter.isAlive && !lost.has(voter) && fileProblem(voter) === null;
   const record = [master, ...replicas].find(({ info }) => numberIn(info, 'durable_members'))?.info;
   const witnessCount = numberIn(record, 'durable_witnesses') ?? 0;
-  // A witness that has become a copy votes until its server does. The master reports whether that is enough.
+  // A witness that has become a replica keeps voting until its server does. The master reports whether that is enough.
   const absentWitnesses = witnesses.length === 0 || witnesses.some(works) ? 0 : witnessCount;
   const refusalAt = (replica: Candidate): string | null => {
     if (replica.answer === null) return null;

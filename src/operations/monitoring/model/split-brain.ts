@@ -42,7 +42,7 @@ export function* splitBrain(group: Group): Iterable<Risk> {
 /** Without a trial write, a master counts unless its INFO shows that it refuses. A durable one needs replicas to acknowledge a write. */
 function mayAcceptWrites(server: Server): boolean {
   const { answer, info, problem } = server;
-  // One that refuses this program may serve the clients that it has. The sentinels tell its role.
+  // A server that refuses this program may still serve its existing clients. The sentinels report its role.
   if (answer === null)
     return isResponding(problem) && info.get('role') === 'master' && !info.has('durable_state');
   // At maxmemory it still accepts the writes that remove data.

@@ -1,6 +1,6 @@
 /**
- * The model of a topology. `vedette status`, the page, the metrics, the health checks and the table of `vedette up` all
- * show it. It is plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
+ * The model of a topology. `vedette status`, the dashboard, the metrics, the health checks and the table of `vedette up` all show it. It is
+ * plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
 import type { VoterState, Wait } from '../../../failover/durable/wait.js';
 import { counted } from '../../../base/text/format.js';
@@ -20,19 +20,19 @@ export interface Status {
   readonly summary: string;
   readonly members: readonly MemberStatus[];
   readonly groups: readonly GroupStatus[];
-  /** The gravest first. */
+  /** The findings, the most severe first. */
   readonly findings: readonly Finding[];
-  /** The findings as people get them: one for each cause, the gravest first. */
+  /** The findings as they are shown to people: one entry for each root cause, the most severe first. */
   readonly causes: readonly Cause[];
-  /** One sentence that says whether clients are served now, and whether a further member may fail. */
+  /** The availability in one sentence: whether clients are served now, and whether another failure can be tolerated. */
   readonly outlook: string;
   /** One sentence on the cost of a crash and of a partition. Only for healthy groups that are manually configured and not durable. */
   readonly exposure?: string;
   /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
   readonly served?: readonly ServedMemberStatus[];
-  /** Only for members of `vedette serve` with `--backup`. */
+  /** The state of the backup; only for members of `vedette serve` with `--backup`. */
   readonly backup?: BackupStatus;
-  /** Only while a migration keeps clients from writing. */
+  /** The state of a migration; only while it keeps clients from writing. */
   readonly migration?: MigrationStatus;
 }
 
@@ -55,36 +55,36 @@ export function shardTitle({ name, slotCount }: Pick<GroupStatus, 'name' | 'slot
 
 export interface BackupStatus {
   readonly place: string;
-  /** The newest restorable moment and its age; null if there is none. */
+  /** The newest restore point and its age; null if there is none. */
   readonly newestMs: number | null;
   readonly ageMs: number | null;
   readonly problem: string | null;
 }
 
 /**
- * `unlinked`: a replica without a link to its master. `unreachable`: this program gets no answer, but other members do.
- * `suspected`: the reverse.
+ * `unlinked`: a replica without a link to its master. `unreachable`: this program gets no response, but other instances do. `suspected`:
+ * the reverse.
  */
 export type MemberState = 'up' | 'loading' | 'syncing' | 'unlinked' | 'suspected' | 'unreachable' | 'down';
 
-/** Figures are null where the member does not answer or has none. */
+/** The status of one server, sentinel or cluster node. Figures are null where it does not respond or has none. */
 export interface MemberStatus {
   readonly address: string;
-  /** What the sentences of the status call it. */
+  /** The instance's name in the sentences of the status. */
   readonly name: string;
   readonly id: string;
-  /** The role that the member itself reports. If it does not answer, the role that the others know. */
+  /** The role that the instance reports or, if it does not respond, the role that the others know. */
   readonly role: 'master' | 'replica' | 'sentinel';
-  /** The name of its group; null for a sentinel, and for a node outside of all shards with slots. */
+  /** The name of the instance's group; null for a sentinel, and for a node outside all shards with slots. */
   readonly group: string | null;
   readonly state: MemberState;
-  /** How far its load or copy has come, in words. */
+  /** The progress of the instance's loading or full resynchronization, as text. */
   readonly progress: string | null;
-  /** Why it does not answer. */
+  /** Why the instance does not respond. */
   readonly problem: string | null;
-  /** The wall-clock time at which it was last asked; null if it has not been. */
+  /** The wall-clock time at which the instance was last queried; null if never. */
   readonly observedMs: number | null;
-  /** The wall-clock time at which it went down; null if it runs, or if nobody who answers has seen that. */
+  /** The wall-clock time at which the instance went down; null if it runs, or if no responding instance has seen that. */
   readonly downSinceMs: number | null;
   /** `vedette 0.7.0`, `redis 7.0.15`, `valkey 9.1.0` */
   readonly version: string | null;
@@ -99,7 +99,7 @@ export interface MemberStatus {
   readonly clients: number | null;
   readonly memoryBytes: number | null;
   readonly commandsPerSecond: number | null;
-  /** The differences between its view and that of the others. */
+  /** The differences between this instance's view and that of the others. */
   readonly disagreement: string | null;
 }
 
@@ -107,28 +107,31 @@ export interface MemberStatus {
 export type WaitStatus = Wait<{ readonly name: string; readonly state: VoterState }>;
 
 export interface ServedMemberStatus {
-  /** As in the list of members. With `--shards` there is one entry for each server, such as `a.example/shard-2`. */
+  /** The name as in the member list. With `--shards` there is one entry for each server, such as `a.example/shard-2`. */
   readonly name: string;
   /** Only with `--shards`: the member that runs this server. */
   readonly machine?: string;
-  /** Null if no part tells it. */
+  /** The member's role; null if none of its components reports it. */
   readonly role: 'master' | 'replica' | 'witness' | 'spare' | null;
   readonly group: string | null;
-  /** `hanging`: its parts answer, and its own process does not. `idle`: it runs no parts. */
+  /** `hanging`: the member's components respond, but its own process does not. `idle`: it runs no components. */
   readonly state:
     MemberState | 'overloaded' | 'hanging' | 'stopping' | 'idle' | 'not ready' | 'disk fails' | 'load fails';
   readonly progress: string | null;
   readonly wait: WaitStatus | null;
-  /** Present while the clients of its server wait. */
+  /** Present while the member's server is overloaded, so that its clients wait. */
   readonly overload?: OverloadReport;
-  /** Empty unless the member answers and its server does not. `sentinel` is its port for Sentinel clients. */
+  /**
+   * The states of the member's components; empty unless the member responds and its server does not. `sentinel` is its port for Sentinel
+   * clients.
+   */
   readonly parts: readonly { readonly part: 'server' | 'sentinel'; readonly state: MemberState }[];
-  /** Those of its server and of that port. */
+  /** The addresses of the member's server and of its port for Sentinel clients. */
   readonly addresses: readonly string[];
   readonly version: string | null;
   readonly lagBytes: number | null;
   readonly memoryBytes: number | null;
-  /** The applications at its server. Those of all proxies count at the master. */
+  /** The application connections at the member's server. Those of all proxies count at the master. */
   readonly clients: number | null;
   readonly commandsPerSecond: number | null;
 }
@@ -137,7 +140,7 @@ export interface ServedMemberStatus {
 export interface GroupStatus {
   /** The master's name at the sentinels. In a cluster the first range of slots, and `+2` for two more ranges. With `--shards` the shard's name. */
   readonly name: string;
-  /** Only with `--shards`. */
+  /** The number of slots; only with `--shards`. */
   readonly slotCount?: number;
   readonly master: string;
   readonly replicas: readonly string[];
@@ -147,7 +150,7 @@ export interface GroupStatus {
   /** The text of the verdict. */
   readonly forecast: string;
   readonly verdict: Verdict;
-  /** Absent before the first consistency check. */
+  /** The result of the last consistency check; absent before the first one. */
   readonly consistency?: ConsistencyStatus;
 }
 
@@ -164,9 +167,9 @@ export interface ConsistencyStatus {
 /** The predicted outcome if the master died now. */
 export interface Verdict {
   readonly health: Health;
-  /** The whole verdict in sentences. */
+  /** The complete verdict in sentences. */
   readonly text: string;
-  /** The master's own reply, whatever the voters think of it. */
+  /** Whether the master accepts writes by its own reply, whatever the voters think of it. */
   readonly acceptsWrites: Fact;
   /** Why the master does not serve now; null if it does. */
   readonly outage: string | null;
@@ -179,11 +182,11 @@ export interface Verdict {
   readonly successorsWithoutHost: readonly string[];
   /** Why the successor would not give clients a working master with their data. */
   readonly risks: readonly string[];
-  /** The questions that could not be checked. */
+  /** What could not be checked. */
   readonly unchecked: readonly string[];
   /** An estimate of the time without a master, if its machine freezes or fails. */
   readonly takesMs: number | null;
-  /** The same, if only its process ends. It is shorter with `down-when-refused`. */
+  /** An estimate of the time without a master if only its process exits. It is shorter with `down-when-refused`. */
   readonly takesAfterExitMs: number | null;
   /** The writes that could be lost. */
   readonly loss: string | null;
@@ -250,30 +253,30 @@ export const SEVERITIES = ['down', 'at-risk', 'advice'] as const;
 
 export interface Finding {
   readonly code: FindingCode;
-  /** The health that it causes. Advice does not change the health. */
+  /** The health that this finding causes. Advice does not change the health. */
   readonly severity: Exclude<Health, 'healthy'> | 'advice';
   readonly title: string;
-  /** The addresses of the members that it concerns. */
+  /** The addresses of the instances that this finding concerns. */
   readonly members: readonly string[];
   readonly reason: string;
-  /** Shell commands that fix it. Words in capitals stand for values that only the operator knows. */
+  /** Shell commands that fix the finding. Words in capitals stand for values that only the operator knows. */
   readonly commands: readonly string[];
 }
 
 /** One thing that is wrong, with all findings that follow from it. Its texts call members of `vedette serve` by their names. */
 export interface Cause {
-  /** The gravest of those findings. */
+  /** The highest severity among the cause's findings. */
   readonly severity: Finding['severity'];
-  /** Those of its findings. A note of a member has none. */
+  /** The codes of the cause's findings. A condition that a member reports has none. */
   readonly codes: readonly FindingCode[];
   readonly title: string;
   /** Whether members are down. Then the title names them. */
   readonly isAbsence: boolean;
-  /** The wall-clock time at which it has begun, if that is known. */
+  /** The wall-clock time at which the cause began, if that is known. */
   readonly sinceMs: number | null;
   readonly members: readonly string[];
   readonly reason: string;
-  /** The observations from which it was inferred. Empty if the reason is itself the observation. */
+  /** The observations from which the cause was inferred. Empty if the reason is itself the observation. */
   readonly evidence: readonly Fact[];
   /** The steps that have no command, as sentences. */
   readonly advice: readonly string[];

@@ -3,27 +3,29 @@ import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-
 import { numberIn, partsOf, type Fields } from '../../../client/reply-text.js';
 import type { Answer, Problem, Reading } from '../reading/reading.js';
 
-/** A member, with its own answer and the opinion of the voters. */
+/** An instance, with its own response and the voters' opinion of it. */
 export interface Peer {
-  /** The address that the other members know. */
+  /** The address by which the other instances know this one. */
   readonly address: string;
-  /** What sentences call it: under `vedette serve` the name of its member, and otherwise its address. */
+  /** The instance's name in sentences: under `vedette serve` the name of its member, and otherwise its address. */
   readonly name: string;
   readonly id: string;
-  /** Its own answer, which may have come from another of its addresses. */
+  /** The instance's response, which may have come from another of its addresses. */
   readonly answer: Answer | null;
   readonly lastAnswer: Answer | null;
   /** Why this program gets no answer at `address`. */
   readonly problem: Problem | null;
-  /** It answers this program, or the voters have heard from it since this program has not. */
+  /** The instance responds to this program, or the voters have heard from it since it stopped doing so. */
   readonly isAlive: boolean;
-  /** Most voters do not reach it. */
+  /** Most voters do not reach the instance. */
   readonly isSuspected: boolean;
-  /** The wall-clock time at which this program has last asked it; null if it has not. */
+  /** The wall-clock time at which this program last queried the instance; null if never. */
   readonly observedMs: number | null;
-  /** No voter has heard from it since this wall-clock time, which may be that of the voter's start. Null if they do not tell. */
+  /**
+   * No voter has heard from the instance since this wall-clock time, which may be that of the voter's start. Null if they do not report it.
+   */
   readonly lastHeardMs: number | null;
-  /** When it last responded, if this program or a voter has seen that. */
+  /** When the instance last responded, if this program or a voter has seen that. */
   readonly lostMs: number | null;
   /** The host name that a node of a cluster announces beside its address. */
   readonly hostname?: string;
@@ -33,15 +35,15 @@ export interface Peer {
 
 /** A data server. */
 export interface Server extends Peer {
-  /** The fields of its INFO. If it does not answer, those that a sentinel knows. */
+  /** The fields of the server's INFO or, if it does not respond, those that a sentinel knows. */
   readonly info: Fields;
 }
 
 export interface Candidate extends Server {
   readonly facts: ReplicaFacts;
-  /** The master's writes arrive at it; null if it does not tell. */
+  /** Whether the master's writes arrive at this replica; null if it does not report that. */
   readonly isLinked: boolean | null;
-  /** It has data that the master has lost, according to its own guard or a sentinel's. */
+  /** Whether this replica has data that the master has lost, according to its own guard or a sentinel's. */
   readonly isHolder: boolean;
 }
 
@@ -58,29 +60,29 @@ export interface Stranger extends Hold {
 
 export interface Group {
   readonly name: string;
-  /** Only in a cluster. */
+  /** The number of slots; only in a cluster. */
   readonly ownedSlots?: number;
   /** The name is that of a shard of `--shards`, and not a range of slots. */
   readonly isNamedShard?: boolean;
   readonly master: Server;
   readonly replicas: readonly Candidate[];
-  /** Only under sentinels. They are not among the replicas. */
+  /** Only under sentinels: servers at the addresses of replicas that are not known to be the group's. They are not among the replicas. */
   readonly strangers?: readonly Stranger[];
   /** Only in a cluster: former masters that still claim its slots. They are among the spares. */
   readonly claimants?: readonly Server[];
   readonly limits: EligibilityLimits;
   readonly electors: 'sentinels' | 'masters' | 'servers';
-  /** All that have a vote in a failover of this master. */
+  /** All instances that have a vote in a failover of this master. */
   readonly voters: readonly Peer[];
   /** The voters without data among the members of `vedette serve`. */
   readonly witnesses?: readonly Peer[];
   /** A reason outside of the master itself why it does not serve. */
   readonly outage: string | null;
-  /** Why the voters turn against a master that runs; null if they do not. */
+  /** Why the voters suspect a master that runs; null if they do not. */
   readonly suspicion: string | null;
   readonly takesMs: number;
   readonly takesAfterExitMs: number;
-  /** Only where a busy server has more time than a silent machine. */
+  /** The failover time for a busy server; only where that is longer than for a silent machine. */
   readonly takesIfBusyMs?: number;
 }
 
@@ -97,7 +99,7 @@ export interface Topology {
   readonly uncovered: readonly string[];
 }
 
-/** The answers by the ids of their members. A member may answer at several addresses. */
+/** The responses by the ids of their instances. An instance may respond at several addresses. */
 export function answersById(readings: Iterable<Reading>): Map<string, Reading & { readonly answer: Answer }> {
   const byId = new Map<string, Reading & { readonly answer: Answer }>();
   for (const reading of readings) {
@@ -122,7 +124,7 @@ export function numberSetting({ answer }: Peer, name: string): number | null {
 
 export const LOOPBACK = 'localhost';
 
-/** The host of a member, as far as its address tells it. */
+/** The host of an instance, as far as its address shows it. */
 export function machineOf({ address }: Pick<Peer, 'address'>): string {
   const { host } = partsOf(address);
   return /^(127\.|::1$)/.test(host) ? LOOPBACK : host;

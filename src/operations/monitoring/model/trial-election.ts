@@ -1,4 +1,7 @@
-/** Asks the rule of a durable group's elections about a future one. INFO has only the numbers of the record, so the voters are nameless. Pure. */
+/**
+ * Applies a durable group's election rule to a hypothetical election. INFO has only the numbers of the group's record, so the voters are
+ * anonymous. Pure.
+ */
 import type { GroupAnswer } from '../../../failover/durable/answer.js';
 import type { GroupRecord } from '../../../failover/durable/group-record.js';
 import { decideSuccession } from '../../../failover/durable/succession.js';
@@ -6,15 +9,15 @@ import { NO_MEMBER, NO_TERM, type MemberId } from '../../../failover/durable/ter
 
 export interface Turnout {
   readonly voters: number;
-  /** The voters whose copies count. */
+  /** The number of voters that are in sync. */
   readonly copies: number;
   readonly needed: number;
-  /** The voters that would answer. The candidate is one of the whole ones, and has the longest history. */
+  /** The numbers of intact and recovering voters that would respond. The candidate is intact, and has the longest history. */
   readonly whole: number;
   readonly recovering: number;
 }
 
-/** The numbers come from another process. */
+/** A sanity limit, because the numbers come from another process. */
 const MOST_VOTERS = 1000;
 
 export function wouldWin({ voters, copies, needed, whole, recovering }: Turnout): boolean {

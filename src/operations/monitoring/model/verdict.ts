@@ -1,8 +1,8 @@
 /**
  * Predicts the failover that would follow if the master of a group, or its host, died now. Pure.
  *
- * A group is healthy on evidence alone: the master takes writes, enough voters would vote, a replica would take the order
- * and would then serve all data, and none of this is in doubt. The replicas are ranked by the function that failovers use.
+ * A group is healthy on evidence alone: the master accepts writes, enough voters would vote, a replica would accept its promotion and would
+ * then serve all data, and none of this is in doubt. The replicas are ranked by the function that failovers use.
  */
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { clusterElection } from './cluster-election.js';
@@ -34,7 +34,7 @@ export interface Judgement {
   /** The master is gone, and no replica has taken over in the time that this needs. */
   readonly isOverdue: boolean;
   readonly votes: Election['votes'];
-  /** The part of the obstacle that is not about votes. */
+  /** Why no replica would take over, apart from missing votes. */
   readonly replicaObstacle: string | null;
   readonly risks: readonly Risk[];
   readonly doubts: readonly Doubt[];
@@ -133,7 +133,7 @@ function voteObstacleIn({ votes: { known, working, needed } }: Election, { elect
     : null;
 }
 
-/** The result of an obstacle. Servers that elect by themselves need the sentinels only to announce the winner. */
+/** Describes the consequence of a blocked failover. Servers that elect by themselves need the sentinels only to announce the winner. */
 function resultOf({ winners }: Election, isDown = false): string {
   if (!winners.some(electsByItself))
     return isDown ? 'No replica can take over' : 'no replica would take over';
@@ -146,7 +146,10 @@ function replicaObstacleIn({ winners, refused }: Election, group: Group): string
   return listed(refused.map(({ replica, reason }) => `${nameIn(group, replica)} (${reason})`));
 }
 
-/** Null if nothing fails with the master, or if all are on one host, which the finding `one-host` tells. */
+/**
+ * What is lost with the master's host. Null if nothing else fails with it, or if all instances are on one host, which the finding
+ * `one-host` reports.
+ */
 function hostLossOf(group: Group): HostLoss | null {
   const { master, replicas, voters } = group;
   const host = machineOf(master);

@@ -1,4 +1,4 @@
-/** Whether a master takes writes now, and whether a replica would as the master. Pure. */
+/** Whether a master accepts writes now, and whether a replica would as the master. Pure. */
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { fieldsOfValue } from '../../../client/info.js';
 import { numberIn } from '../../../client/reply-text.js';
@@ -12,7 +12,7 @@ export interface Outage {
   readonly title: string;
   /** A clause about the master. */
   readonly text: string;
-  /** For the reader of the title, if the text would repeat it. */
+  /** The reason to show below the title, if `text` would repeat it. */
   readonly reason?: string;
 }
 
@@ -25,13 +25,13 @@ const DISK_FAILS: Outage = {
   title: 'A master replies MISCONF, because it cannot save to its disk',
   text: 'it refuses writes, because its disk is failing',
 };
-/** An idle server uses this much, so less is no cause. */
+/** An idle server uses this much, so a smaller memory consumer is no cause. */
 const LEAST_HOG_BYTES = 1024 * 1024;
 /** The advised limit gives the operator time, and is likely to fit the machine. A small one needs room for the backlog too. */
 const MEMORY_GROWTH = 1.25;
 const SPARE_BYTES = 2 * 1024 * 1024;
 const CLUSTER_DOWN_REASON = 'It does not reach most masters, or it finds no working master for some slots.';
-/** By the code of the reply to a write. */
+/** The outages by the error code of the reply to a write. */
 const CAUSES: ReadonlyMap<string, Outage> = new Map([
   ['MISCONF', DISK_FAILS],
   ['NOREPLICAS', TOO_FEW_REPLICAS],
@@ -49,7 +49,7 @@ const CAUSES: ReadonlyMap<string, Outage> = new Map([
   ],
 ]);
 
-/** Why the master does not take writes now, by its own replies. What the voters think of it is no such evidence. */
+/** Why the master does not accept writes now, by its own replies. The voters' opinion of it is no evidence here. */
 export function outageOf({ master, replicas, outage }: Group): Outage | null {
   const { info, problem, answer } = master;
   const because = (text: string, title = 'A master accepts no writes'): Outage => ({ title, text });
@@ -137,7 +137,10 @@ export interface Unfitness {
   readonly fix: readonly [setting: string, value: string | number] | null;
 }
 
-/** Why a replica would refuse writes or drop keys as the master. @param followers the replicas that it would have */
+/**
+ * Why a replica would refuse writes or evict keys as the master.
+ * @param followers the replicas that it would have
+ */
 export function unfitnessOf(replica: Server, master: Server, followers: number): Unfitness | null {
   const refusal = (subject: string, cause: string, fix: Unfitness['fix'] = null): Unfitness => ({
     title: `${subject} would stop the writes after a failover`,
@@ -163,7 +166,7 @@ export function unfitnessOf(replica: Server, master: Server, followers: number):
     return refusal('A missing ACL permission', 'none of its users may write');
   if (!takesClients(replica)) return refusal('The setting maxclients', 'it has reached maxclients');
   const [limit, usual] = [replica, master].map(({ info }) => numberIn(info, 'maxmemory') ?? 0);
-  // A replica ignores its limit. With the master's limit it is a little above it whenever the master evicts.
+  // A replica ignores its `maxmemory`. With the master's limit it is slightly above it whenever the master evicts.
   if (!isFull(replica) || (canEvict(replica) && usual !== 0 && limit >= usual)) return null;
   const cause = `its data exceed its maxmemory of ${formatBytes(limit)}`;
   const fix = ['maxmemory', Math.max(usual, raisedLimitBytes(replica))] as const;
@@ -253,7 +256,7 @@ function canEvict({ info }: Server): boolean {
   return policy !== 'noeviction' && keyCount(info, policy.startsWith('volatile') ? 'expires' : 'keys') > 0;
 }
 
-/** Over all databases. */
+/** The number of keys, or of keys with an expiry time, in all databases. */
 export function keyCount(info: Server['info'], kind: 'keys' | 'expires'): number {
   const databases = [...info].filter(([name]) => /^db\d+$/.test(name));
   return databases.reduce((sum, [, value]) => sum + (numberIn(fieldsOfValue(value), kind) ?? 0), 0);

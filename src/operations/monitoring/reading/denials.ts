@@ -1,4 +1,4 @@
-/** Each denied command is an entry in the server's ACL LOG, so it is not sent again for a while. */
+/** Remembers denied commands, and does not resend them for a while, because each denial is an entry in the server's ACL LOG. */
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Clock } from '../../../base/platform/platform.js';
 
@@ -28,7 +28,7 @@ export class Denials {
 
   note(name: string, reply: Reply | Error): void {
     if (!(reply instanceof ReplyError) || reply.code !== 'NOPERM') return;
-    // No verdict needs these, so a user may lack their permissions for good.
+    // No verdict needs these commands, so a user may lack their permissions permanently.
     const backoffMs = /^(SLOWLOG|ACL LOG|SENTINEL CONFIG)/.test(name)
       ? 2 * (this.byName.get(name)?.lastsMs ?? 0)
       : 0;

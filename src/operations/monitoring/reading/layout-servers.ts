@@ -1,6 +1,6 @@
 /**
- * Tells the servers of members from external replicas. Any user who may replicate can announce an address, so only the
- * former get the password. Pure.
+ * Distinguishes the members' servers from external replicas. Any user who may replicate can announce an address, so only the former get the
+ * password. Pure.
  */
 import { formatAddress } from '../../../client/address.js';
 import { addressOf, isMemberName, nameAt } from '../../../member/model/member-list.js';
@@ -9,8 +9,8 @@ import type { Answer } from './reading.js';
 
 /**
  * The members' servers that a server or a port for Sentinel clients names.
- * @param address that of the answering instance
- * @param mayHaveSentinels no member has answered, so it may be a manually configured sentinel
+ * @param address the address of the responding instance
+ * @param mayHaveSentinels no member has responded, so the instance may be a manually configured sentinel
  */
 export function layoutServersIn(
   address: string,

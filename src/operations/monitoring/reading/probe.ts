@@ -1,4 +1,4 @@
-/** The connection to one member, and its latest reading. A member that does not reply delays no other probe. */
+/** The connection to one instance, and its latest reading. An instance that does not reply delays no other probe. */
 import { ClientConnection, type ClientPlatform } from '../../../client/connection.js';
 import { loginCommand, type Credentials } from '../../../client/credentials.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
@@ -19,14 +19,14 @@ export interface ProbeOptions {
   readonly address: string;
   readonly kind: MemberKind;
   readonly credentials: Credentials;
-  /** A sentinel checks only this master; null: all. */
+  /** The only master that a sentinel is checked for; null for all. */
   readonly masterName: string | null;
-  /** It has no part in a failover, so it gets no trials. */
+  /** The instance has no part in a failover, so it gets no dry runs. */
   readonly isOnlyRead?: boolean;
   readonly clientName?: typeof OBSERVER_NAME;
-  /** Limit for each reply. */
+  /** The timeout for each reply. */
   readonly timeoutMs: number;
-  /** Called when the member closes a connection on which it has answered. */
+  /** Called when the instance closes a connection on which it has responded. */
   readonly onDisconnect: () => void;
 }
 
@@ -38,7 +38,7 @@ const DENIALS = new Map<string, Problem['denial']>([
 ]);
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 const FULL = /^ERR max number of clients/;
-/** Over a shorter time one command would look like a high rate. */
+/** The shortest period for a rate. Over a shorter one a single command would look like a high rate. */
 const SHORTEST_RATE_MS = 150;
 const LOOK_UP_MS = 500;
 /** A server refuses a connection as soon as it accepts it, so one round trip is enough. */
@@ -46,7 +46,7 @@ const MAX_REFUSAL_MS = 300;
 const SILENT_NAME_SERVER = 'the name server does not answer this machine';
 
 export class Probe {
-  /** Null until the first attempt has ended. */
+  /** The latest reading; null until the first attempt has ended. */
   reading: Reading | null = null;
   private connection: ClientConnection | null = null;
   private underWay: Promise<void> | null = null;
@@ -63,7 +63,7 @@ export class Probe {
   }
 
   /**
-   * Asks the member, unless that is under way. Never rejects: a failure becomes the problem of the reading.
+   * Reads the instance, unless that is in progress. Never rejects: a failure becomes the problem of the reading.
    * @param isBrief leave out the settings, and the view of a cluster that seems unchanged
    */
   read(isBrief = false): Promise<void> {
@@ -80,7 +80,7 @@ export class Probe {
     });
   }
 
-  /** For a command that this program's user may lack. Resolves to the error if the connection fails. */
+  /** Sends a command that this program's user may lack the permission for. Resolves to the error if the connection fails. */
   askIfAllowed(args: readonly string[]): Promise<Reply | Error> {
     return this.denials.ask(args, () => this.send(args).catch((error: Error) => error));
   }
@@ -94,7 +94,7 @@ export class Probe {
       callTimeoutMs: timeoutMs,
     });
     const login = loginCommand({ username: credentials.username, clientName }, credentials.password);
-    // The next command shows a wrong password. A member that needs none refuses AUTH, and can be read all the same.
+    // The next command reveals a wrong password. An instance that needs none refuses AUTH, and can be read all the same.
     const onLoginReply = (_error: Error | null, reply: Reply): void => {
       if (reply instanceof ReplyError && (reply.code === 'DENIED' || FULL.test(reply.message)))
         connection.close(reply);
@@ -161,7 +161,10 @@ export class Probe {
     }
   }
 
-  /** A server that closes a connection with unread commands resets it, which can discard its reason. So this only listens. */
+  /**
+   * Finds out why a server refuses connections, by only listening. A server that closes a connection with unread commands resets it, which
+   * can discard its reason.
+   */
   private async withRefusal(problem: Problem): Promise<Problem> {
     if (problem.isDropped !== true || problem.speaksTls === true || this.isClosed) return problem;
     const { address, timeoutMs } = this.options;
@@ -173,7 +176,7 @@ export class Probe {
     return heard.kind === 'denied' || heard.kind === 'full' ? heard : problem;
   }
 
-  /** A numeric address, and a name that has resolved before, need no name server. */
+  /** Whether the instance's name resolves in time. An IP address, and a name that has resolved before, need no DNS server. */
   private endsLookUp(): Promise<boolean> {
     const { network, timers } = this.platform;
     return new Promise((resolve) => {

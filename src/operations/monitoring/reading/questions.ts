@@ -1,4 +1,4 @@
-/** The commands that each kind of member is asked, and their replies as an {@link Answer}. The commands only read. */
+/** The commands that each kind of instance is sent, and their replies as an {@link InstanceResponse}. The commands only read. */
 import { formatAddress } from '../../../client/address.js';
 import { parseNodeLine, type NodeView } from '../../../client/cluster-nodes.js';
 import { ClientError } from '../../../client/errors.js';
@@ -23,7 +23,7 @@ export type Facts = Omit<
   'atMs' | 'streamBytesPerSecond' | 'applicationCommandsPerSecond' | 'syncRejectedAtMs' | 'write' | 'checks'
 >;
 
-/** CONFIG GET shows some of them only when it gets their whole names. */
+/** The settings to read. CONFIG GET shows some of them only when it gets their exact names. */
 const SETTINGS = [
   ...['save', 'appendonly', 'stop-writes-on-bgsave-error', 'maxmemory', 'maxmemory-policy', 'databases'],
   ...['requirepass', 'masterauth', 'masteruser', 'repl-backlog-size', 'repl-ping-replica-period'],
@@ -60,8 +60,9 @@ const VIEW_FIELDS = [
 ];
 
 /**
- * @param earlier an answer whose settings, and whose view of a cluster, may be used again; null: ask for everything
- * @throws ReplyError if the member refuses a needed command; ClientError if it is not of that kind
+ * Queries an instance.
+ * @param earlier a response whose settings, and whose view of a cluster, may be reused; null: query everything
+ * @throws ReplyError if the instance refuses a needed command; ClientError if it is not of that kind
  */
 export async function askMember(
   ask: Ask,
@@ -87,7 +88,9 @@ export async function askMember(
   return { id: cluster.myself.id, cluster, ...common };
 }
 
-/** This is the only trace of a replica that has no `masterauth`, because its master does not list it. */
+/**
+ * Counts the rejected replication commands. They are the only trace of a replica without `masterauth`, because its master does not list it.
+ */
 async function askRejectedSyncs(ask: Ask, info: Fields): Promise<number> {
   if (info.get('role') !== 'master' || !info.has('errorstat_NOAUTH')) return 0;
   const statistics = fieldsOfLines(textOf(await ask('INFO', 'commandstats')));

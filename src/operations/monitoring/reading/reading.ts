@@ -1,4 +1,4 @@
-/** The answers of the members of a topology. The model is made from these values alone. */
+/** The responses of the instances of a topology. The model is built from these values alone. */
 import type { NodeView } from '../../../client/cluster-nodes.js';
 import type { Check, CheckResult } from '../../../failover/checks.js';
 import type { ReportedGroup } from '../model/served/reported-group.js';
@@ -7,33 +7,33 @@ import type { Fields } from '../../../client/reply-text.js';
 /** `standalone`: only the given servers are read. */
 export type Mode = 'sentinel' | 'cluster' | 'standalone';
 
-/** The questions that a member gets: those for a sentinel, for a server that sentinels monitor, or for a cluster node. */
+/** Which queries an instance gets: those for a sentinel, for a server that sentinels monitor, or for a cluster node. */
 export type MemberKind = 'sentinel' | 'server' | 'node';
 
 export interface Problem {
   /**
-   * `refused`: no connection. `silent`: no reply in time. `denied`: wrong credentials. `busy`: a command keeps it from answering.
-   * `full`: it takes no more clients. `unexpected`: another reply than asked for.
+   * `refused`: no connection. `silent`: no reply in time. `denied`: wrong credentials. `busy`: a command keeps the instance from
+   * responding. `full`: it accepts no more clients. `unexpected`: a reply of the wrong kind.
    */
   readonly kind: 'refused' | 'silent' | 'denied' | 'busy' | 'full' | 'unexpected';
-  /** It is silent although it has accepted a new connection. */
+  /** The instance is silent although it has accepted a new connection. */
   readonly isReached?: boolean;
-  /** It is silent because the look-up of its name does not end, so nothing is known of the member. */
+  /** The lookup of the instance's name does not finish, so nothing is known about it. */
   readonly isUnresolved?: boolean;
-  /** It accepts connections, and closes them without a reply. */
+  /** The instance accepts connections, and closes them without a reply. */
   readonly isDropped?: boolean;
-  /** It has answered a TLS handshake, after it dropped a plain connection. */
+  /** The instance has responded to a TLS handshake, after it dropped a plain connection. */
   readonly speaksTls?: boolean;
-  /** It is `busy` by the report of its member, and not by its own reply. */
+  /** The instance is `busy` according to its member's report, and not its own reply. */
   readonly isReported?: boolean;
-  /** Why it is `denied`: a missing or wrong password, a missing permission, protected mode, or a renamed command. */
+  /** Why access is `denied`: a missing or wrong password, a missing permission, protected mode, or a renamed command. */
   readonly denial?: 'password' | 'permission' | 'protected-mode' | 'unknown-command';
   readonly text: string;
-  /** When the first question without an answer was asked, on the monotonic clock. */
+  /** When the first request without a response was sent, on the monotonic clock. */
   readonly sinceMs: number;
 }
 
-/** Whether the member has shown that it runs, although it has not answered the questions. */
+/** Whether an instance has shown that it runs, although it has not responded to the queries. */
 export function isResponding(problem: Problem | null | undefined): boolean {
   return problem?.kind === 'denied' || problem?.kind === 'busy' || problem?.kind === 'full';
 }
@@ -52,17 +52,17 @@ export interface SentinelView {
 
 /** A cluster as one node sees it. */
 export interface ClusterView {
-  /** When it was asked for, on the monotonic clock. An answer may contain an earlier view. */
+  /** When the view was requested, on the monotonic clock. A response may contain an earlier view. */
   readonly atMs: number;
-  /** When each node has last replied to a PING, on the same clock. */
+  /** When each node last replied to a PING, on the monotonic clock. */
   readonly heardMs: ReadonlyMap<string, number>;
   /** For how long each node has left a PING without a reply. */
   readonly unansweredMs: ReadonlyMap<string, number>;
   readonly myself: NodeView;
   readonly nodes: ReadonlyMap<string, NodeView>;
-  /** Equal in two views that give all slots to the same owners. */
+  /** A text that is equal in two views that give all slots to the same owners. */
   readonly owners: string;
-  /** The nodes that it holds to have failed, or suspects. */
+  /** The nodes that this node has marked as FAIL or PFAIL. */
   readonly suspects: readonly NodeView[];
 }
 
@@ -82,20 +82,22 @@ export interface User {
 /** The commands of a failover that a user may not run at a server, each with the reason. */
 export type Refusals = ReadonlyMap<string, CheckResult>;
 
-/** The rights at a server. A value is null if the server does not tell it to this program. */
+/** The permissions at a server. A value is null if the server does not reveal it to this program. */
 export interface Rights {
   readonly users: ReadonlyMap<string, User> | null;
-  /** For the comparison with the users of other servers. */
+  /** The hash of the server's `masterauth`, for comparison with the users of other servers. */
   readonly masterauthHash: string;
   /** Some user may write. */
   readonly hasWriter: boolean | null;
-  /** The user in its own `masteruser`, which is usually that of the whole group, may replicate from it. */
+  /** Whether the server's own `masteruser`, which is usually that of the entire group, may replicate from it. */
   readonly servesReplicas: boolean | null;
-  /** For a replica, by the first characters of the id of a sentinel. The empty key stands for all other sentinels. */
+  /**
+   * For a replica: the commands refused to each sentinel, by the first characters of its id. The empty key stands for all other sentinels.
+   */
   readonly ofSentinels: ReadonlyMap<string, Refusals>;
   /** For a master: the sentinels that have subscribed there, whether or not they know each other. */
   readonly subscribers: readonly Subscriber[] | null;
-  /** What it has refused in the last seconds. */
+  /** What the server has refused in the last seconds. */
   readonly rejections: readonly Rejection[];
 }
 
@@ -107,7 +109,7 @@ export interface Subscriber {
 
 /** An entry of ACL LOG. */
 export interface Rejection {
-  /** `auth`, `command`, `channel` or `key` */
+  /** What was refused: `auth`, `command`, `channel` or `key`. */
   readonly reason: string;
   /** The command, channel or key. */
   readonly object: string;
@@ -119,35 +121,38 @@ export interface Rejection {
 
 /** The checks that cost too much for each reading. */
 export interface Checks {
-  /** The replies to SENTINEL CKFAILOVER by the name of the master, or that to CONFIG CKFAILOVER by the empty name. Stock members have none. */
+  /**
+   * The instance's self-checks: the replies to SENTINEL CKFAILOVER by master name, or that to CONFIG CKFAILOVER under the empty name. Stock
+   * instances have none.
+   */
   readonly own: ReadonlyMap<string, readonly Check[]>;
-  /** Null for a sentinel. */
+  /** The permissions at a server; null for a sentinel. */
   readonly rights: Rights | null;
   /** For a sentinel: its `sentinel-user`, if that user may not ask it for a vote. */
   readonly userWithoutVote?: string;
 }
 
 export interface Answer {
-  /** When the questions were asked, on the monotonic clock. */
+  /** When the queries were sent, on the monotonic clock. */
   readonly atMs: number;
-  /** The id by which other members know it. */
+  /** The id by which other instances know this one. */
   readonly id: string;
   /** INFO. A cluster node adds the fields of CLUSTER INFO. */
   readonly info: Fields;
-  /** From CONFIG GET; empty if the member refuses it. */
+  /** The settings from CONFIG GET; empty if the instance refuses it. */
   readonly settings: Fields;
-  /** How fast its replication stream has grown since an earlier answer; null without one. */
+  /** How fast the replication stream has grown since an earlier response; null without one. */
   readonly streamBytesPerSecond: number | null;
-  /** The same for the commands of applications. Only the servers of `vedette serve` count them. */
+  /** The rate of application commands since an earlier response. Only the servers of `vedette serve` count them. */
   readonly applicationCommandsPerSecond: number | null;
   /** The replication commands that a master has rejected since its start; 0 if it has never asked for a password. */
   readonly rejectedSyncs: number;
-  /** When that number was last seen to grow, on the monotonic clock. */
+  /** When `rejectedSyncs` was last seen to grow, on the monotonic clock. */
   readonly syncRejectedAtMs: number | null;
-  /** Only sentinels have these. */
+  /** A sentinel's views of its masters; empty for other instances. */
   readonly masters: readonly SentinelView[];
   readonly cluster: ClusterView | null;
-  /** Null if it is no master, or if this program may not try a write. */
+  /** The result of a dry-run write; null if the instance is no master, or if this program may not try one. */
   readonly write: WriteTrial | null;
   readonly checks: Checks;
 }
@@ -155,14 +160,14 @@ export interface Answer {
 export interface Reading {
   readonly address: string;
   readonly kind: MemberKind;
-  /** Null exactly if there is a problem. */
+  /** The instance's response; null exactly if there is a problem. */
   readonly answer: Answer | null;
   readonly problem: Problem | null;
   /** The latest answer, also while there is a problem. */
   readonly lastAnswer: Answer | null;
-  /** When it was last asked, on the wall clock. */
+  /** When the instance was last queried, on the wall clock. */
   readonly observedMs: number;
-  /** When it stopped responding, on the wall clock; null if this program has not seen that. */
+  /** When the instance stopped responding, on the wall clock; null if this program has not seen that. */
   readonly lostMs: number | null;
 }
 
@@ -170,7 +175,7 @@ export interface Readings {
   readonly mode: Mode;
   /** Only for `vedette serve`: what its members report. */
   readonly group?: ReportedGroup;
-  /** Wall-clock time. */
+  /** The wall-clock time of the readings. */
   readonly timeMs: number;
   /** The wall-clock time minus the monotonic one. */
   readonly clockShiftMs: number;

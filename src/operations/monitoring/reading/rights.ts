@@ -15,7 +15,7 @@ import type { ProbeOptions } from './probe.js';
 import { elementsOf, type Facts } from './questions.js';
 import type { Refusals, Rejection, Rights, Subscriber, User } from './reading.js';
 
-/** Both resolve to the error if the connection fails. */
+/** Sends commands to test permissions. Both methods resolve to the error if the connection fails. */
 export interface Trier {
   ask(args: readonly string[]): Promise<Reply | Error>;
   /** Queues a command in a transaction and discards it. Null if this program may not do that. */
@@ -92,7 +92,7 @@ export async function askRights(
   };
 }
 
-/** Undefined unless the sentinel is known to refuse the vote requests of the user with which it logs in at the others. */
+/** The user with which a sentinel logs in at the others, if it is known to refuse that user's vote requests; otherwise undefined. */
 export async function askUserWithoutVote(
   trier: Trier,
   { info }: Facts,
@@ -118,7 +118,7 @@ async function askSubscribers(trier: Trier, info: Fields): Promise<Subscriber[] 
   });
 }
 
-/** It is asked only after such errors, because the documented permissions do not include ACL LOG. */
+/** Reads ACL LOG, but only after the server has counted ACL errors, because the documented permissions do not include it. */
 async function askRejections(trier: Trier, info: Fields): Promise<Rejection[]> {
   if (!info.has('errorstat_NOPERM') && !info.has('errorstat_WRONGPASS')) return [];
   const log = await trier.ask(['ACL', 'LOG', String(REJECTIONS_READ)]);
@@ -158,7 +158,7 @@ async function mayRun(trier: Trier, user: string, command: readonly string[]): P
 async function hasWriter(trier: Trier, users: readonly (readonly string[])[]): Promise<boolean | null> {
   for (const words of users.slice(0, MOST_USERS_TRIED)) {
     const patterns = words.flatMap((word) => /^\(?(?:%R?W)?~(.*?)\)?$/.exec(word)?.[1] ?? []);
-    // A pattern matches itself, unless it has these characters.
+    // A key pattern matches its own text, unless it has `[` or a backslash.
     if (patterns.some((pattern) => /[[\\]/.test(pattern))) return null;
     for (const key of patterns.map(bytesFromText)) {
       for (const [name, rest] of Object.entries(WRITES)) {

@@ -1,4 +1,4 @@
-/** Finds the members of a topology from a few addresses, and keeps a probe for each of them. */
+/** Discovers the instances of a topology from a few addresses, and keeps a probe for each of them. */
 import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { Credentials } from '../../../client/credentials.js';
@@ -12,18 +12,18 @@ import { layoutServersIn } from './layout-servers.js';
 import { Probe, type ProbePlatform } from './probe.js';
 import type { Answer, LoginWords, MemberKind, Mode, Reading, Readings } from './reading.js';
 
-/** A topology, and how to get into its members. */
+/** A topology, and how to log in to its instances. */
 export interface Target {
   readonly mode: Mode;
   /** Sentinels, nodes of a cluster, or standalone servers. */
   readonly seeds: readonly HostAndPort[];
-  /** Only this master of the sentinels; null: all that the seeds monitor. */
+  /** The only master of the sentinels to read; null for all that the seeds monitor. */
   readonly name: string | null;
   readonly serverCredentials: Credentials;
   readonly sentinelCredentials: Credentials;
-  /** For the commands of findings. */
+  /** The login options for the commands that findings advise. */
   readonly logins?: LoginWords;
-  /** Limit for each reply. */
+  /** The timeout for each reply. */
   readonly timeoutMs: number;
   /** Present if members of `vedette serve` run the servers. */
   readonly group?: () => ReportedGroup;
@@ -32,7 +32,7 @@ export interface Target {
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
 export const DEFAULT_TIMEOUT_MS = 1500;
-/** The time between two looks, over which the rate of writes is measured. */
+/** The time between two readings, over which the rate of writes is measured. */
 const SECOND_LOOK_MS = 200;
 /** A replica that its master refuses tries again after a second. */
 const REPLICA_RETRY_MS = 1300;
@@ -46,7 +46,7 @@ const SEED_KINDS: Readonly<Record<Mode, MemberKind>> = {
 interface SurveyEvents {
   /** A probe has a new reading. */
   reading: [probe: Probe, previous: Reading | null];
-  /** No member names this one any more. */
+  /** No instance names this one any more. */
   forgotten: [probe: Probe];
 }
 
@@ -92,8 +92,8 @@ export class Survey extends EventEmitter<SurveyEvents> {
   }
 
   /**
-   * Reads all members. Then it reads those that have answered once more: that gives the rate of writes, and the voters'
-   * opinion of the members that have not answered.
+   * Reads all instances, and then those that have responded once more. The second reading gives the rate of writes, and the voters' opinion
+   * of the instances that have not responded.
    */
   async readAll(): Promise<Readings> {
     await Promise.all([...this.probes.values()].map((probe) => this.read(probe)));
@@ -108,7 +108,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     return this.readings;
   }
 
-  /** Reads one member, and the members that nobody has named before. */
+  /** Reads one instance, and then those that it names for the first time. */
   async read(probe: Probe, isBrief = false): Promise<void> {
     const previous = probe.reading;
     await probe.read(isBrief);
@@ -129,10 +129,10 @@ export class Survey extends EventEmitter<SurveyEvents> {
     await Promise.all(unknown.map(([address, kind]) => this.read(this.add(address, kind))));
   }
 
-  /** Closes the probes of former members. While most voters are silent all are kept, because any of them may be the first to return. */
+  /** Closes the probes of former instances. While most voters are silent all are kept, because any of them may be the first to return. */
   forgetUnnamed(): void {
     const voters = [...this.probes.values()].filter(({ options }) => options.kind !== 'server');
-    // One that has lost its file knows nobody.
+    // A voter that has lost its state file knows nobody.
     const informed = voters.filter(({ reading }) => reading?.answer && this.namedBy(reading.answer).size > 1);
     if (2 * informed.length < voters.length) return;
     const answers = [...this.probes.values()].flatMap(({ reading }) => reading?.answer ?? []);
@@ -180,7 +180,10 @@ export class Survey extends EventEmitter<SurveyEvents> {
     return [...new Set(views.map(({ name }) => name))].sort();
   }
 
-  /** The servers of a group of `vedette serve` work while their members hang, so they are asked without a member's word. */
+  /**
+   * The instances that a group of `vedette serve` lists. Its servers work while their members hang, so they are probed without a member's
+   * report.
+   */
   private get listed(): ReadonlyMap<string, MemberKind> {
     return this.target.group?.().instances ?? new Map();
   }
@@ -232,7 +235,10 @@ export class Survey extends EventEmitter<SurveyEvents> {
   }
 }
 
-/** The servers of `vedette serve` do not count a connection with this name as an application, and keep room for it. Elsewhere the user may lack the right to set it. */
+/**
+ * The client name for monitoring. The servers of `vedette serve` do not count such a connection as an application, and keep room for it.
+ * Elsewhere the user may lack the permission to set it.
+ */
 export function observerNameIn({ group }: Pick<Target, 'group'>): typeof OBSERVER_NAME | undefined {
   return group === undefined ? undefined : OBSERVER_NAME;
 }

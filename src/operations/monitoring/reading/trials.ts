@@ -1,6 +1,6 @@
 /**
- * Asks a member what it would do: with a write, and in a failover. The trials change nothing. They have a connection of
- * their own, because they open transactions and may be held for a while.
+ * Asks an instance what it would do with a write, and in a failover. These dry runs change nothing. They have a separate connection,
+ * because they open transactions and may be blocked for a while.
  */
 import { rangesOf } from '../../../client/cluster-nodes.js';
 import type { ClientConnection } from '../../../client/connection.js';
@@ -19,10 +19,10 @@ import { askRights, askUserWithoutVote, type Trier } from './rights.js';
 
 const KEY_PREFIX = 'vedette:trial:';
 const CHECKS_LAST_MS = { passed: 5000, failed: 1500 };
-/** The member must reply before this program gives up. */
+/** The share of the timeout that an instance gets for its checks, so that it replies before this program gives up. */
 const SHARE_OF_TIMEOUT = 2 / 3;
 const LONGEST_CHECK_MS = 60_000;
-/** These errors are about the trial, and say nothing about the writes of clients. */
+/** The errors that the dry run itself causes, and that say nothing about the writes of clients. */
 const INCONCLUSIVE: ReadonlySet<string> = new Set(['NOPERM', 'NOAUTH', 'ERR', 'MOVED', 'ASK', 'TRYAGAIN']);
 
 export class Trials implements Trier {
@@ -40,8 +40,8 @@ export class Trials implements Trier {
   ) {}
 
   /**
-   * Never rejects: a trial that fails has no result.
-   * @param earlier an answer whose accepted write may be used again
+   * Runs the dry runs. Never rejects: one that fails has no result.
+   * @param earlier a response whose accepted write may be reused
    */
   async run(facts: Facts, earlier: Answer | null): Promise<Pick<Answer, 'write' | 'checks'>> {
     if (this.options.isOnlyRead === true) return { checks: { own: new Map(), rights: null }, write: null };
@@ -129,7 +129,10 @@ export class Trials implements Trier {
     return this.latest.checks;
   }
 
-  /** A sentinel with very many masters is asked until the time of one reply is over. The servers tell of the others. */
+  /**
+   * Requests an instance's self-checks. A sentinel with very many masters is queried only for the time of one reply; the servers report on
+   * the other masters.
+   */
   private async askForOwnChecks({ masters, info }: Facts): Promise<Map<string, Check[]>> {
     const { kind, masterName, timeoutMs } = this.options;
     const limit = String(Math.min(Math.ceil(timeoutMs * SHARE_OF_TIMEOUT), LONGEST_CHECK_MS));
@@ -157,7 +160,7 @@ function checkOf(reply: Reply): Check {
   return {
     subject: fields.get('subject') === 'file' ? 'file' : 'replica',
     name: fields.get('name') ?? '',
-    // A code of a later version is no pass.
+    // An unknown code from a later version counts as a refusal.
     code: CHECK_CODES.find((code) => code === fields.get('code')) ?? 'refused',
     reason: fields.get('reason') ?? '',
   };

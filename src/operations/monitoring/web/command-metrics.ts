@@ -6,7 +6,9 @@ import { numberIn, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
 import { EXPORTER_HELP, type Scrape } from './metrics.js';
 
-/** The limits for one server. The commands are those that have taken the most time. No label has a key or the name of a client. */
+/**
+ * The limits on series for one server. The commands are those that have taken the most time. No label has a key or the name of a client.
+ */
 const MOST = { commands: 100, summaries: 20, percentiles: 5, errors: 32 };
 
 export async function scrapeCommands(

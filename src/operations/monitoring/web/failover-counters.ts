@@ -1,10 +1,13 @@
-/** Counts each failover and each refusal once, so that the counts stay when the members forget their steps. */
+/** Counts each failover and each refusal once, so that the counts stay when the instances forget their steps. */
 import { Counter, Histogram } from 'prom-client';
 import type { Failover, Step } from '../history/failovers.js';
 
 const REFUSALS = ['held-back', 'aborted', 'choice-refused'];
 const BUCKETS_SECONDS = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 15, 30, 60];
-/** The phases are known only when all members have told their steps, and a histogram takes nothing back. */
+/**
+ * The delay before a failover is counted. Its phases are known only when all instances have reported their steps, and a histogram cannot
+ * undo an observation.
+ */
 const SETTLING_MS = 1000;
 const MOST_FORGOTTEN_STEPS = 10_000;
 
@@ -32,7 +35,7 @@ export class FailoverCounters {
     buckets: BUCKETS_SECONDS,
     registers: [],
   });
-  /** The steps that were counted. A failover is known by any member's switch, because each forgets at its own time. */
+  /** The steps that were counted. A failover is recognized by any instance's switch step, because each forgets at its own time. */
   private seen = new Map<string, Counted | null>();
   private readonly unsettled = new Set<Counted>();
 

@@ -70,7 +70,7 @@ const INFO_METRICS = Object.entries({
   keyspace_misses: 'keyspace_misses_total',
 });
 
-/** These have the address of the master as labels. */
+/** The metrics that have the master's address as labels. */
 const LINK_METRICS: ReadonlySet<string> = new Set([
   'master_link_up',
   'master_sync_in_progress',
@@ -111,7 +111,10 @@ export class Scrape {
     return (name, value, labels) => this.add(`redis_${name}`, EXPORTER_HELP, value, { addr, ...labels });
   }
 
-  /** prom-client takes only single observations, and these are counted already. The labels must be printable. */
+  /**
+   * Adds a histogram or summary directly, because prom-client accepts only single observations, and these are already counted. The labels
+   * must be printable.
+   */
   addDistribution(
     name: string,
     help: string,
@@ -207,7 +210,7 @@ export function scrapeTopology(
     const [addr] = addresses;
     if (overload === undefined || addr === undefined) continue;
     const { cause, command, client } = overload;
-    // With its port each connection would make a new series.
+    // Drop the client's port, because otherwise each connection would create a new series.
     const labels = { addr, cause, command, client: client.replace(/:[0-9]+( .*)?$/, '') };
     scrape.add('vedette_overloaded', 'The server is overloaded, mostly by this command.', 1, labels);
   }

@@ -1,4 +1,4 @@
-/** The paths of `vedette watch`: the page with its stream of events, JSON, metrics and health checks. */
+/** The HTTP routes of `vedette watch`: the dashboard with its event stream, JSON, metrics and health checks. */
 import type { EventEmitter } from 'eventemitter3';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
@@ -12,7 +12,7 @@ import type { LabState } from './messages.js';
 import { scrapeTopology } from './metrics.js';
 import { respond, type Route } from './site.js';
 
-/** The buttons of the page. Only `vedette up` has them. */
+/** The fault buttons of the dashboard. Only `vedette up` has them. */
 export interface Lab extends EventEmitter<{ change: [] }> {
   readonly state: LabState;
   /** Resolves to the reason why the action is not possible, or to null when it is done. */
@@ -69,7 +69,7 @@ export function routesOf(
       return respond(200, JSON.stringify({ failovers: monitor.failovers }), 'application/json');
     if (path === '/events') {
       const response = respond(200, (write) => stream(write, monitor, lab), 'text/event-stream');
-      // Otherwise nginx holds the events back until its buffer is full.
+      // Without this header nginx holds the events back until its buffer is full.
       return { ...response, headers: { ...response.headers, 'x-accel-buffering': 'no' } };
     }
     const [file, type] = FILES.get(path) ?? [];

@@ -23,10 +23,13 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 };
 
-/** These paths tell no details, and the probes of load balancers and of Kubernetes have neither a password nor a known host name. */
+/**
+ * The paths that need no login. They reveal no details, and the probes of load balancers and of Kubernetes have neither a password nor a
+ * known host name.
+ */
 const PROBES: ReadonlySet<string> = new Set(['/live', '/ready']);
 
-/** Enough for a change of the password. More would make guessing cheaper. */
+/** The limit of passwords in one request. It is enough for a rotation, and more would make guessing cheaper. */
 const MOST_PASSWORD_LINES = 3;
 
 export function respond(
@@ -54,18 +57,22 @@ export async function openSite(
   return { ...listener, url: `${scheme}://${formatAddress({ host: options.host, port: listener.port })}/` };
 }
 
-/** An endless body must not outlive the password with which it was requested. */
+/** Ends a streaming response when its password is no longer accepted. */
 function endingAtRefusal(response: HttpResponse, isRefused: () => boolean): HttpResponse {
   const { body } = response;
   if (typeof body !== 'function') return response;
   return { ...response, body: (write, end) => body((text) => (isRefused() ? end() : write(text)), end) };
 }
 
-/** A followed link is harmless: a GET changes nothing, and the other site cannot read the response. */
+/**
+ * Whether a request comes from another site. A followed link is harmless: a GET changes nothing, and the other site cannot read the
+ * response.
+ */
 function isForeign(request: HttpRequest, authority: string | undefined): boolean {
   const site = request.header('sec-fetch-site');
   if (site === undefined) {
-    // Browsers send that header only over HTTPS and to localhost. It is better, because a reverse proxy may rewrite `Host`.
+    // Browsers send `Sec-Fetch-Site` only over HTTPS and to localhost. It is preferred to `Origin`, because a reverse proxy may rewrite
+    // `Host`.
     const origin = request.header('origin');
     return origin !== undefined && origin.replace(/^https?:\/\//, '') !== authority;
   }
@@ -78,7 +85,8 @@ function refusalOf(
   { passwordHashes, metricsTokenHashes, hostNames, host }: SiteOptions,
   hash: Hashing,
 ): HttpResponse | null {
-  // Another site can point its own name at this address. Browsers always send the name; some health checks do not.
+  // Check `Host` against DNS rebinding, in which another site points its own name at this address. Browsers always send the name; some
+  // health checks do not.
   const authority = request.header('host')?.toLowerCase();
   const name = authority?.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1') ?? 'localhost';
   if (
@@ -103,10 +111,11 @@ function refusalOf(
     .split(/\r?\n/)
     .filter((line) => line.trim() !== '')
     .slice(0, MOST_PASSWORD_LINES);
-  // The time to compare two digests tells nothing about the password.
+  // Comparing digests reveals nothing about the password through timing.
   if ([given, ...lines].some((password) => accepted.includes(hash.sha256Hex(password)))) return null;
   const refusal = respond(401, 'The password is missing or wrong.\n');
-  // With a challenge the browser would keep the refusal from an open page, which could then not say what has happened.
+  // Send no challenge to the dashboard's own requests, because the browser would then hide the refusal, and the dashboard could not say
+  // what has happened.
   if (token !== '' && request.header('x-requested-with') !== undefined) return refusal;
   return {
     ...refusal,

@@ -1,6 +1,7 @@
 /**
- * Runs a command about all keys, such as KEYS or FLUSHALL, so that no key escapes it by a move. The masters that get keys one by one are asked
- * last. A round counts only if the masters' holdings before and after it agree (map/holdings.ts). Otherwise another one follows, until `--max-wait`.
+ * Runs a command that covers all keys, such as KEYS or FLUSHALL, so that no key escapes it by migrating. Masters that are importing keys
+ * one by one run it last. A round is valid only if the masters report the same slots before and after it (map/holdings.ts); otherwise it is
+ * repeated until `--max-wait`.
  */
 import { pushAll } from '../../../base/platform/arrays.js';
 import { Kind } from '../../commands/kinds.js';
@@ -15,10 +16,10 @@ import { partlyExecuted } from './replies.js';
 export class AllKeys {
   private readonly receivers = new Set<Shard>();
   private readonly startMs: number;
-  /** Those of the last round of a read, and of all rounds of a write. */
+  /** The responses of the last round of a read, or of all rounds of a write. */
   private answers: Answer[] = [];
 
-  /** @param onAnswers gets the answers in the order of their questions; a shard can have several */
+  /** @param onResponses receives the responses in the order of their requests; a shard can have several */
   constructor(
     private readonly job: Job,
     private readonly onAnswers: (answers: readonly Answer[]) => void,
@@ -42,14 +43,14 @@ export class AllKeys {
     const { receivers } = this;
     for (const [shard, { importing }] of before) if (importing.size > 0) receivers.add(shard);
     if (this.isRead) this.answers = [];
-    // A receiver that also gives keys is in both groups.
+    // A shard that both imports and migrates keys is in both groups.
     const givers = shards.filter((shard) => !receivers.has(shard) || before.get(shard)?.migrating.size !== 0);
     const late = [...before.keys()].filter((shard) => receivers.has(shard));
     const check = (after: Holdings): void => {
       const unsettled = unsettledShards(before, after, receivers);
       if (unsettled.length === 0) return this.onAnswers(this.answers);
       if (this.endsByTime('Slots were moving all the time.')) return;
-      // A write is repeated only where it must be, because it also hits the keys that were made meanwhile.
+      // A write is repeated only on the shards that need it, because it also hits the keys created meanwhile.
       this.round(
         after,
         [...after.keys()].filter((shard) => this.isRead || unsettled.includes(shard)),
@@ -93,7 +94,7 @@ export class AllKeys {
     );
   }
 
-  /** Returns true if the job has waited too long, and has its error. */
+  /** Returns true if the job has waited too long, and has been failed with an error. */
   private endsByTime(reason: string): boolean {
     const { job } = this;
     const { settings, counters } = job.routing.context;

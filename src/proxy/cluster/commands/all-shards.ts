@@ -31,7 +31,7 @@ import {
 } from './reports.js';
 
 const DEFAULT_ENTRY_COUNT = 10;
-/** Only words that can name a section of INFO reach the proxy's own connections. */
+/** Only arguments that look like INFO section names may be sent on the proxy's control connections. */
 const SECTION = /^\w{1,32}$/;
 const MOST_SECTIONS = 32;
 
@@ -41,8 +41,8 @@ export type Handler = (job: Job) => void;
 const first: Join = (replies) => replies[0];
 
 /**
- * Waits for each master that may have keys.
- * @param needlessError the error of a master that has nothing to change; it counts only if no master has another reply
+ * A handler that runs a command on every master that may have keys, and waits for each.
+ * @param needlessError the error of a master that has nothing to change; it is returned only if no master has another reply
  */
 function atEveryMaster(join: Join, needlessError?: string): Handler {
   return (job) =>
@@ -67,7 +67,7 @@ function forAllKeys(join: Join): Handler {
   return (job) => new AllKeys(job, (answers) => job.end(joined(job, answers, join))).start();
 }
 
-/** Only the last answer of each shard counts. */
+/** Sums the key counts, using only the last response of each shard. */
 function countKeys(job: Job): void {
   new AllKeys(job, (answers) => {
     const last = new Map(answers.map((answer) => [answer.question.to, answer]));
@@ -75,7 +75,7 @@ function countKeys(job: Job): void {
   }).start();
 }
 
-/** For questions about the servers, and for scripts, which a new master gets anyway. They do not wait for a shard that has failed. */
+/** A handler that skips failed shards. It serves queries about the servers, and scripts, which a new master gets anyway. */
 export function atAvailableMasters(join: (answers: Answer[], job: Job) => Buffer): Handler {
   const handler: Handler = (job) =>
     job.withShard(() =>
@@ -97,8 +97,8 @@ const infoByLanes = atAvailableMasters((answers) => {
 });
 
 /**
- * Libraries send INFO on each new connection, so it must not need a lane to each shard. One shard judges the client's right, and the
- * others are asked on the proxy's own connections.
+ * Libraries send INFO on each new connection, so it must not need a lane to each shard. One shard checks the client's permission, and the
+ * others are queried on the proxy's control connections.
  */
 function info(job: Job): void {
   const { args, routing } = job;
@@ -109,7 +109,7 @@ function info(job: Job): void {
     const texts = shards.map((shard) => (shard === lane?.shard ? textIn(reply) : null));
     const end = (): void => {
       const known = texts.filter((text) => text !== null);
-      // The proxy's login may lack the right, or a master may just have changed.
+      // Fall back to the lanes, because the proxy's login may lack the permission, or a master may just have changed.
       if (known.length < Math.max(1, shards.length)) infoByLanes(job);
       else job.end(withText(reply, joinInfo(known)));
     };
@@ -125,9 +125,9 @@ function info(job: Job): void {
   });
 }
 
-/** For settings and users, which are not replicated. */
+/** Runs a command on every node. That is needed for settings and users, which are not replicated. */
 function atEveryNode(job: Job): void {
-  // A second node would find the change made, and reply 0 or an error.
+  // If the nodes propagate the command, send it to only one. A second would find the change already made, and reply 0 or an error.
   if (job.routing.context.settings.isSpreadByNodes?.(job.args) === true)
     return job.askOne(ANY_SHARD, false, ({ reply }) => job.end(reply));
   job.withFreshMap(() =>
@@ -189,7 +189,7 @@ function newestEntries(replies: Buffer[], { args }: Job): Buffer {
 
 function newestDenials(replies: Buffer[], { args }: Job): Buffer {
   const count = Number(args[2] ?? DEFAULT_ENTRY_COUNT);
-  // The argument is RESET.
+  // The argument is RESET, and not a count.
   if (Number.isNaN(count)) return replies[0];
   const ageOf = (entry: Buffer): number =>
     Number(/\nage-seconds\r\n(?:,|\$\d+\r\n)(\S+)/.exec(entry.latin1Slice())?.[1]);
@@ -197,7 +197,7 @@ function newestDenials(replies: Buffer[], { args }: Job): Buffer {
   return aggregate(entries.slice(0, Math.max(0, count)));
 }
 
-/** A subscriber of keyspace events is one at every master. In a durable cluster each subscriber is. */
+/** Merges subscriber counts. A subscriber of keyspace events subscribes at every master, and in a durable cluster every subscriber does. */
 function subscriberCounts(replies: Buffer[], { args, routing }: Job): Buffer {
   const { keepsMessages } = routing.map;
   return byElement(replies, (a, b, at) =>
@@ -205,7 +205,10 @@ function subscriberCounts(replies: Buffer[], { args, routing }: Job): Buffer {
   );
 }
 
-/** One shard with a running script is enough. A durable master is awaited while it is connected, because the script makes it silent. */
+/**
+ * Kills a running script, which succeeds if any shard had one. A connected durable master is awaited although it is silent, because the
+ * script causes that silence.
+ */
 function kill(job: Job): void {
   job.withShard(() => {
     const { args, kind, routing } = job;
@@ -225,7 +228,10 @@ function kill(job: Job): void {
   });
 }
 
-/** Texts for people stay apart, each under the address of its master. A master that has nothing to show gives an error. */
+/**
+ * Human-readable texts are listed separately, each under the address of its master. A master that has nothing to show replies with an
+ * error.
+ */
 const texts = atAvailableMasters((answers) => {
   const given = answers.filter(({ reply }) => !isErrorReply(reply));
   const failure = answers.find(
@@ -236,7 +242,7 @@ const texts = atAvailableMasters((answers) => {
   return withText(given[0].reply, parts.join('\n'));
 });
 
-/** The reply of a master that has the thing, or else that of one which lacks it. */
+/** Returns any master's successful reply, or else the error of one that failed. */
 const anySuccess = atAvailableMasters(
   (answers) => (answers.find(({ reply }) => !isErrorReply(reply)) ?? answers[0]).reply,
 );
@@ -255,8 +261,8 @@ function isConfirmed({ confirmedCounts }: Lane, args: readonly string[]): boolea
 }
 
 /**
- * The replicas that have all writes of the client. Writes whose slots may have moved count as not confirmed. A failed shard is
- * left out if it has confirmed the writes before.
+ * WAIT and WAITAOF: counts the replicas that have all writes of the client. Writes whose slots may have moved count as unconfirmed. A
+ * failed shard is left out if it has confirmed the writes before.
  */
 function wait(job: Job): void {
   const { args, kind } = job;
@@ -319,7 +325,7 @@ const TABLE: readonly (readonly [string, Handler])[] = [
   ['wait waitaof', wait],
 ];
 
-/** By the name, or `name|subcommand`. */
+/** The handlers by command name, or by `name|subcommand`. */
 export const ALL_SHARDS: ReadonlyMap<string, Handler> = new Map(
   TABLE.flatMap(([names, handler]) => names.split(' ').map((name) => [name, handler] as const)),
 );

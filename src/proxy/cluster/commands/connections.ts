@@ -7,7 +7,7 @@ import { atAvailableMasters, type Handler } from './all-shards.js';
 import type { Answer, Job } from './job.js';
 import { aggregate, integer, integerIn, sum, textIn, withText } from './replies.js';
 
-/** No connection has this id. A server then still checks the command. */
+/** An id that no connection has, sent so that the server still validates the command. */
 const NO_ID = String(Number.MAX_SAFE_INTEGER);
 const ID = /^[1-9][0-9]{0,15}$/;
 
@@ -16,7 +16,10 @@ function atAnyShard(change: (reply: Buffer, job: Job) => Buffer): Handler {
     job.askOne(ANY_SHARD, true, ({ reply }) => job.end(isErrorReply(reply) ? reply : change(reply, job)));
 }
 
-/** Sends a command to the shards, each with its own ids. @param isId whether the argument at an index is an id */
+/**
+ * Sends a command to the shards, translating the connection ids for each.
+ * @param isId whether the argument at an index is an id
+ */
 function withIds(
   isId: (args: readonly string[], at: number) => boolean,
   join: (answers: Answer[], job: Job) => Buffer,
@@ -59,7 +62,10 @@ function followsId(args: readonly string[], at: number): boolean {
   return before > 1 && (isWord(args[before], 'id') || isWord(args[before], 'not-id'));
 }
 
-/** A client of this proxy has the line of the shard at which it is blocked, or else of the one that it has used last. */
+/**
+ * Merges the CLIENT LIST replies. A client of this proxy appears once: with its line from the shard where it is blocked, or else from the
+ * one that it used last.
+ */
 function joinLists(answers: Answer[], { routing }: Job): Buffer {
   // The idle time is in whole seconds, so it is often the same at several shards.
   const idleOf = (line = ''): number =>

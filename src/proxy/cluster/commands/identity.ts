@@ -1,6 +1,6 @@
 /**
- * The commands that change the login or a setting of the connection. One shard judges the command. If it agrees, the other open lanes get
- * the command too, and later lanes get its result.
+ * The commands that change the login or a setting of the connection. One shard validates the command. If it succeeds there, the other open
+ * lanes get the command too, and later lanes get its result.
  */
 import { isWord } from '../../../base/resp/ascii.js';
 import { Kind } from '../../commands/kinds.js';
@@ -13,7 +13,7 @@ const NO_REDIRECT = errorReply(
   'ERR The proxy of a cluster does not redirect invalidations. Use RESP3 without REDIRECT.',
 );
 
-/** @param then called in the place of the job's end if the command has succeeded */
+/** @param then called instead of ending the job if the command has succeeded */
 export function changeIdentity(job: Job, then: (reply: Buffer) => void, args = job.args): void {
   const { routing, kind } = job;
   const { lanes } = routing;
@@ -23,7 +23,7 @@ export function changeIdentity(job: Job, then: (reply: Buffer) => void, args = j
     ({ reply, lane }) => {
       if (lane === null || isErrorReply(reply)) {
         job.end(reply);
-        // The later commands would run as another user.
+        // Close the client if the login reached no shard, because its later commands would run as another user.
         if (lane === null && kind === Kind.Login) routing.close();
         return;
       }
@@ -52,7 +52,7 @@ function asStandalone(hello: Buffer, id: number): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
-/** The options of CLIENT TRACKING, without the values that follow some of them. */
+/** Whether CLIENT TRACKING has an option, not counting the values that follow some options. */
 export function hasOption(args: readonly string[], word: string): boolean {
   return args.some((each, at) => isOptionAt(args, at) && isWord(each, word));
 }
@@ -64,9 +64,9 @@ function isOptionAt(args: readonly string[], index: number): boolean {
 }
 
 /**
- * CLIENT CACHING cannot reach the shard of the next command together with ASKING. So the shards track all reads, which only makes more
- * invalidations.
- * @param then called in the place of the job's end if the command has succeeded
+ * Applies CLIENT TRACKING without OPTIN or OPTOUT, because CLIENT CACHING and ASKING cannot both precede the next command. The shards then
+ * track all reads, which only causes more invalidations.
+ * @param then called instead of ending the job if the command has succeeded
  */
 export function changeTracking(job: Job, then: (reply: Buffer) => void): void {
   const { args, routing } = job;
@@ -74,7 +74,7 @@ export function changeTracking(job: Job, then: (reply: Buffer) => void): void {
   if (hasOption(args, 'redirect')) return job.end(NO_REDIRECT);
   const isChoice = (word: string, at: number): boolean =>
     isOptionAt(args, at) && (isWord(word, 'optin') || isWord(word, 'optout'));
-  // With BCAST the server has an error for these options.
+  // With BCAST the options stay, so that the server returns its error for them.
   const sent = hasOption(args, 'bcast') ? args : args.filter((word, at) => !isChoice(word, at));
   const accept = (reply: Buffer): void => {
     const earlier = lanes.tracking.filter((each) => each.join(' ') !== sent.join(' '));

@@ -63,7 +63,7 @@ function total(values: readonly string[]): number {
   return values.reduce((all, value) => all + Number(value), 0);
 }
 
-/** With as many decimals as the sample has. */
+/** Formats a value with as many decimals as the sample has. */
 function inFormOf(sample: string, value: number): string {
   return Number.isFinite(value) ? value.toFixed(sample.split('.').at(1)?.length ?? 0) : sample;
 }

@@ -10,7 +10,7 @@ import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, Part } from '../order/par
 import type { ReplyOrder } from '../order/reply-order.js';
 import type { VisibleIds } from '../visible-ids.js';
 
-/** The parts of a client that its commands work on. */
+/** The components of a client that its commands work on. */
 export interface Routing {
   readonly context: ProxyContext;
   /** The client's address. */
@@ -37,19 +37,19 @@ export interface Question {
   readonly to: Shard | number;
   readonly args: readonly string[];
   readonly kind: Kind;
-  /** See `Part.isMovable`. */
+  /** Whether the request may skip a failed shard; see `Part.isMovable`. */
   readonly isMovable: boolean;
 }
 
 export interface Answer {
   readonly question: Question;
   readonly reply: Buffer;
-  /** Null if the proxy has made the reply. */
+  /** The lane that replied; null if the proxy has generated the reply. */
   readonly lane: Lane | null;
   readonly wasAsked: boolean;
 }
 
-/** The number of a job that no command waits for. */
+/** The command number of a job that no client command waits for. */
 export const NO_COMMAND = -1;
 
 export class Job {
@@ -61,7 +61,10 @@ export class Job {
     private readonly onEnd: () => void,
   ) {}
 
-  /** @param then gets the answers in the order of the questions, without those of movable questions whose shard has failed */
+  /**
+   * Sends requests to shards.
+   * @param then receives the responses in request order, without those of movable requests whose shard has failed
+   */
   ask(questions: readonly Question[], then: (answers: Answer[]) => void, company = Company.Job): void {
     const answers = new Array<Answer | null>(questions.length).fill(null);
     let missing = questions.length;
@@ -82,7 +85,7 @@ export class Job {
     }
   }
 
-  /** Sends the job's own command to one place that is no fixed shard. */
+  /** Sends the job's command once, to a slot or to any shard. */
   askOne(to: number, isMovable: boolean, then: (answer: Answer) => void, args = this.args): void {
     this.ask([{ to, args, kind: this.kind, isMovable }], ([answer]) => then(answer));
   }
@@ -100,7 +103,7 @@ export class Job {
     );
   }
 
-  /** Calls back when the map is as new as this call. The client has a server by then, or the job has ended with an error. */
+  /** Refreshes the shard map, and calls back once the client has a server. Otherwise the job ends with an error. */
   withFreshMap(then: () => void): void {
     const { routing } = this;
     const { map } = routing;

@@ -26,7 +26,10 @@ const SCRIPTS: ReadonlySet<string> = new Set([
   'fcall_ro',
 ]);
 
-/** The index of the first key among the arguments; -1 if the command has none, or is not known. @param name in lower case */
+/**
+ * The index of the first key among the arguments; -1 if the command has none, or is not known.
+ * @param name in lower case
+ */
 export function firstKeyIndex(name: string, args: readonly string[]): number {
   const index = expectedKeyIndex(name, args);
   return index < args.length ? index : -1;
@@ -48,13 +51,13 @@ export function slotOf(name: string, args: readonly string[]): number {
   return index < 0 ? NO_SLOT : keySlot(args[index]);
 }
 
-/** The words that decide the route of a command. A message and the values of a script may be long, and need not become strings. */
+/** How many arguments decide the route of a command. A message and a script's values may be long, and need not become strings. */
 export function routedWordCount(kind: Kind): number {
   if (kind === Kind.Publish) return 2;
   return kind === Kind.ScriptCall || kind === Kind.Eval || kind === Kind.ReadOnlyEval ? 4 : Infinity;
 }
 
-/** The words as strings. The large values of a script, and of a write with a key, are left empty: no route depends on them. */
+/** The arguments as strings. Large values of a script, or of a write with a key, are left empty, because no route depends on them. */
 export function routedArguments(name: string, words: readonly Word[], kind: Kind): readonly string[] {
   if (words.every((word) => typeof word === 'string')) return words;
   const args = words.map((word) => (typeof word === 'string' ? word : ''));
@@ -73,7 +76,7 @@ const CR = 13;
 const ZERO = 48;
 const NEEDS_LOOK = -1;
 const ANY_COUNT = 2 ** 31 - 1;
-/** By the index of a name: up to how many words its commands go to the slot of their second word. 0 before the first use. */
+/** By command index: the maximum argument count up to which the command is routed by its second argument. 0 before the first use. */
 const mostPlainWords = new Int32Array(NAME_INDEX_COUNT);
 
 function mostPlainWordsOf(name: string): number {
@@ -82,7 +85,10 @@ function mostPlainWordsOf(name: string): number {
   return FIRST_KEY_INDEXES.get(name) === 1 ? ANY_COUNT : NEEDS_LOOK;
 }
 
-/** The hot path: the slot of a whole read or write that begins with its key; {@link NO_SLOT} if the command needs a closer look. */
+/**
+ * The hot path: the slot of a complete read or write whose first argument is its key; {@link NO_SLOT} if the command needs further
+ * inspection.
+ */
 export function slotOfPlainCommand(bytes: Buffer, start: number): number {
   if (bytes[start] !== ASTERISK) return NO_SLOT;
   let at = start + 1;

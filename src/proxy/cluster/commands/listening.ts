@@ -1,8 +1,9 @@
 /**
- * Passes on what nodes push to a client: messages, the lines of MONITOR, and invalidations.
+ * Forwards what nodes push to a client: pub/sub messages, MONITOR lines and invalidations.
  *
- * A subscriber of a durable cluster has feeds (messages/feeds.ts). Otherwise ordinary channels are subscribed at one shard, because the cluster sends each message to all nodes. Keyspace events, MONITOR and
- * BCAST are local to a node, so they need every master. A shard channel follows its slot.
+ * A subscriber of a durable cluster has feeds (messages/feeds.ts). Otherwise ordinary channels are subscribed at one shard, because the
+ * cluster broadcasts each message to all nodes. Keyspace events, MONITOR and BCAST are local to a node, so they need every master. A shard
+ * channel follows its slot.
  */
 import { toLowerAscii } from '../../../base/resp/ascii.js';
 import { BytesSet } from '../../../base/resp/bytes-map.js';
@@ -38,7 +39,7 @@ export class Listening {
   private main: Shard | null = null;
   private version = 0;
   private available: readonly Shard[];
-  /** Set by the first subscription in a cluster that keeps messages. */
+  /** Set by the first subscription in a cluster with a message backlog. */
   private feeds: Feeds | null = null;
 
   constructor(private readonly routing: Routing) {
@@ -54,7 +55,7 @@ export class Listening {
     return this.feeds !== null;
   }
 
-  /** Called before the client's commands leave. */
+  /** Called before the client's commands are sent. */
   advance(): void {
     this.feeds?.advance();
   }
@@ -63,12 +64,12 @@ export class Listening {
     this.feeds?.review();
   }
 
-  /** Whether a lane brings the client something. */
+  /** Whether a lane delivers pushes to the client, and so must stay open. */
   needs({ state }: Lane): boolean {
     return state.isSubscribed || state.isMonitor || this.routing.lanes.tracking.length > 0;
   }
 
-  /** SUBSCRIBE and its five relatives. */
+  /** Handles the six commands that subscribe and unsubscribe. */
   change(job: Job): void {
     const name = toLowerAscii(job.args[0]);
     const family = name.replace('un', '') as SubscribeCommand;
@@ -108,7 +109,7 @@ export class Listening {
       const lane = lanes.find(shard);
       if (!shard.isAvailable) continue;
       if (this.isMonitor && lane?.state.isMonitor !== true) {
-        // The shard has served clients without this monitor.
+        // The shard has already served clients, so the monitor has missed commands.
         if (job.kind !== Kind.Monitor && shard.slotCount > 0)
           return this.routing.abandon(`its MONITOR has missed commands of ${shard.server.name}`);
         ask(shard, ['monitor'], Kind.Monitor);
@@ -143,18 +144,18 @@ export class Listening {
           lane !== null && isErrorReply(own) && question.args[0] !== 'sunsubscribe',
       );
       job.end(reply);
-      // As a server does when a user loses a channel.
+      // Close the client, as a server does when a user loses access to a channel.
       if (refusal !== undefined) this.routing.close();
     });
   }
 
-  /** The map has changed. */
+  /** Checks the subscriptions after the shard map has changed. */
   review(): void {
     const { map, lanes } = this.routing;
     const version = map.version + map.openings;
     if (this.version !== version) this.dropCache();
     this.version = version;
-    // Its last messages may not have reached the other nodes.
+    // The last messages of a lost master may not have reached the other nodes.
     const hasLostMaster = this.available.some(({ isAvailable, slotCount }) => !isAvailable && slotCount > 0);
     this.available = map.available;
     const usesBus = this.feeds === null && ORDINARY.some((family) => this.wanted[family].size > 0);
@@ -186,14 +187,14 @@ export class Listening {
     if (isPlain || this.isWanted(bytes, false)) this.routing.replies.message(bytes);
   }
 
-  /** As RESET does. The caller closes the lanes. */
+  /** Drops all subscriptions and modes for RESET. The caller closes the lanes. */
   reset(): void {
     this.isMonitor = false;
     for (const channels of Object.values(this.wanted)) channels.clear();
     this.feeds?.clear();
   }
 
-  /** Returns true if the client is closed. */
+  /** Closes a subscriber that may have missed messages, if the settings demand it. Returns true if it did. */
   private endsAtGap(cause: string): boolean {
     const { routing } = this;
     const isDurable = routing.map.masters.some((shard) => shard.isDurable);
@@ -201,7 +202,10 @@ export class Listening {
     return routing.isClosed;
   }
 
-  /** Whether the client gets a message of another shard than the main one. @param isOwn it was published at that shard */
+  /**
+   * Whether the client gets a message that arrives from another shard than its main one.
+   * @param isFromOrigin the message was published at that shard
+   */
   private isWanted(message: Buffer, isOwn: boolean): boolean {
     const [kind, name, channel] = elementsOf(message).slice(0, 3);
     const { subscribe, psubscribe, ssubscribe } = this.wanted;
@@ -217,7 +221,7 @@ export class Listening {
     }
   }
 
-  /** One shard judges the client's right. */
+  /** Subscribes at all masters, after one shard has checked the client's permission. */
   private subscribeEverywhere(
     job: Job,
     feeds: Feeds,
@@ -262,7 +266,7 @@ export class Listening {
       kind: job.kind,
       isMovable: false,
     }));
-    // The first message may come before the last slot has answered.
+    // Record the channels first, because a message may arrive before the last slot has responded.
     const added = channels.filter((channel) => !this.wanted.ssubscribe.has(channel));
     const confirmations = this.confirm('ssubscribe', channels, true);
     job.ask(questions, (answers) => {
@@ -320,7 +324,7 @@ export class Listening {
     );
   }
 
-  /** The new owner of a slot does not know what the client has cached. */
+  /** Invalidates the client's cache, because the new owner of a slot does not know what the client has cached. */
   private dropCache(): void {
     const { lanes, replies } = this.routing;
     if (lanes.tracking.length > 0 && lanes.identity.protocol === 3) replies.message(FLUSH_PUSH);

@@ -1,4 +1,4 @@
-/** Reads and makes the replies that the proxy joins or changes, and has its errors for a cluster. Pure. */
+/** Parses and builds the replies that a cluster proxy merges or changes, and defines its errors. Pure. */
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { beginningOf, elementsOf, errorTextOf, ReplyType } from '../../framing/reply-scanner.js';
 import { encodeReply, errorReply } from '../../own-replies.js';
@@ -32,7 +32,7 @@ export function isUnconfirmed(reply: Buffer): boolean {
   return errorTextOf(reply).startsWith('UNCONFIRMED ');
 }
 
-/** A node's CROSSSLOT gets the hint at hash tags. */
+/** Adds a hint about hash tags to a node's CROSSSLOT error. */
 export function withHint(reply: Buffer): Buffer {
   return beginningOf(reply).startsWith('-CROSSSLOT Keys in request ') ? CROSS_SLOT : reply;
 }

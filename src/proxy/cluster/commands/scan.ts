@@ -1,7 +1,7 @@
 /**
  * SCAN over the shards, one after the other. The low 21 bits of a cursor are a tag: a hash of the cluster's layout, the shard and its
- * process. A cursor whose tag fits no shard starts the scan again, in an order that no later change disturbs (slot-scan.ts). The proxy keeps nothing, so a scan may go on
- * through any proxy. A cursor stays below 2^53 while that of the node is below 2^32.
+ * process. A cursor whose tag matches no shard restarts the scan in slot order, which no later change disturbs (slot-scan.ts). The proxy
+ * keeps no state, so a scan may continue through any proxy. A cursor stays below 2^53 while the node's cursor is below 2^32.
  */
 import { isWord } from '../../../base/resp/ascii.js';
 import { Kind } from '../../commands/kinds.js';
@@ -15,7 +15,7 @@ import { isSlotCursor, SlotScan } from './slot-scan.js';
 const TAG_BITS = 21n;
 const TAG_COUNT = 2 ** 21 - 1;
 
-/** A shard with the tags of a scan that begins there, and of one that goes on in its present process. */
+/** A shard with two cursor tags: for a scan that starts there, and for one that continues in its current process. */
 interface Stop {
   readonly shard: Shard;
   readonly startTag: number;
@@ -24,9 +24,9 @@ interface Stop {
 
 export function scan(job: Job): void {
   const cursor = job.args[1] ?? '';
-  // A server has the error for this.
+  // Let a server produce the error for an invalid cursor.
   if (!/^[0-9]{1,30}$/.test(cursor)) {
-    // A node would take this word for the proxy's own.
+    // Replace the cursor `slots`, which a node would treat as the proxy's request for a scan by slot.
     const args = isWord(cursor, 'slots') ? job.args.with(1, '?') : job.args;
     return job.askOne(ANY_SHARD, true, ({ reply }) => job.end(reply), args);
   }
@@ -47,14 +47,14 @@ function step(job: Job, cursor: bigint): void {
   const { shard, startTag, tag } = stops[index];
   const position = given === tag ? cursor >> TAG_BITS : 0n;
   const args = job.args.with(1, String(position));
-  // The kind keeps the lane from tagging the cursor.
+  // `Kind.Read` keeps the lane from tagging the cursor.
   job.ask([{ to: shard, args, kind: Kind.Read, isMovable: false }], ([{ reply }]) => {
     if (isErrorReply(reply)) return job.end(reply);
     const [nextReply, keys] = elementsOf(reply);
     const next = BigInt(textIn(nextReply));
     const end = (value: bigint | number): void => job.end(aggregate([bulk(String(value)), keys]));
     const now = stopsOf(routing);
-    // Another process may have got the cursor.
+    // Restart at this shard, because another server process may have received the cursor.
     if (now.at(index)?.tag !== tag) return end(startTag);
     if (next !== 0n) return end((next << TAG_BITS) + BigInt(tag));
     if (index + 1 < now.length) return end(now[index + 1].startTag);

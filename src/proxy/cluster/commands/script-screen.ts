@@ -22,14 +22,17 @@ const CALLS = new RegExp(
   `--\\[\\[[^]*?(?:\\]\\]|$)|--.*|${STRING}|call\\s*[(,]\\s*(?:['"](${ANY_ALL_SHARD_NAME})['"](?:\\s*,\\s*['"](\\w+)['"])?|ARGV\\[(\\d+)\\]|(unpack\\(ARGV\\)))`,
   'gi',
 );
-/** A string with a wildcard that is not appended to another. */
+/** Matches a string literal with a wildcard that is not appended to another string. */
 const PATTERNS = /[(,=]\s*['"]([^'"\n*]*\*)/g;
 const MOST_DIGESTS = 10_000;
 
-/** By digest: the source, or the count of scripts at which the proxy did not know it. */
+/** A cache by digest: the source, or the store's script count at the time when the source was unknown. */
 const sources = new WeakMap<ScriptStore, Map<string, string | number>>();
 
-/** The error for an EVAL or one of its relatives; null if it may be sent. @param slot that of its first key; negative without one */
+/**
+ * The error for EVAL or a related command; null if it may be sent.
+ * @param slot the slot of its first key; negative without one
+ */
 export function screenScript(routing: Routing, name: string, command: Buffer, slot: number): Buffer | null {
   const { map } = routing;
   const shard = slot < 0 ? map.messageShard : map.owners.of(slot);
@@ -73,7 +76,7 @@ function sourceOf({ context: { scripts, platform } }: Routing, digest: string): 
   if (typeof source !== 'string' && source !== scripts.additions) {
     if (known.size >= MOST_DIGESTS) known.clear();
     const found = scripts.find(digest, platform.hash);
-    // Only the calls that need a look are kept, so that the usual script costs nothing further.
+    // Only sources with suspicious calls are cached, so that an ordinary script costs nothing further.
     source = found === null ? scripts.additions : mayCallAllShards(found) ? found : '';
     known.set(digest, source);
   }

@@ -1,6 +1,6 @@
 /**
- * SCAN in the order of the slots. Its cursor names a slot, so it holds over moves and failovers. A scan changes to this order when the
- * cluster changes under it (scan.ts). It does not begin so, because large slots cost a node more in this order.
+ * SCAN in slot order. Its cursor names a slot, so it survives slot moves and failovers. A scan switches to this order when the cluster
+ * changes during it (scan.ts). It does not start in this order, because large slots cost a node more here.
  */
 import { pushAll } from '../../../base/platform/arrays.js';
 import { isWord, toLowerAscii } from '../../../base/resp/ascii.js';
@@ -12,13 +12,13 @@ import type { Shard } from '../map/shard.js';
 import type { Job } from './job.js';
 import { aggregate, bulk, integerIn, textIn } from './replies.js';
 
-/** The slot has 14 bits, and the place inside it (engine/commands/generic/slot-scan.ts) 37. */
+/** A cursor has 14 bits for the slot, and 37 for the position inside it (engine/commands/generic/slot-scan.ts). */
 const PLACE_BITS = 37n;
 /** No cursor of scan.ts has both of these bits, because the cursors of a Vedette node are even. */
 const LOW_MARK = 1n << 21n;
 const HIGH_MARK = 1n << 52n;
 const DEFAULT_COUNT = 10;
-/** Other nodes list a slot only as a whole. */
+/** The key limit for stock nodes, which can only list an entire slot. */
 const MOST_LISTED_KEYS = 100_000;
 const MOST_LISTED_SLOTS = 256;
 
@@ -26,7 +26,7 @@ export function isSlotCursor(cursor: bigint): boolean {
   return cursor >> 52n === 1n && (cursor & LOW_MARK) !== 0n;
 }
 
-/** One call of a client. It asks the nodes until they have looked at COUNT keys. */
+/** One SCAN call of a client. It queries the nodes until they have visited COUNT keys. */
 export class SlotScan {
   private slot = 0;
   private place = 0;
@@ -35,8 +35,8 @@ export class SlotScan {
   private readonly options = new Map<string, string>();
 
   /**
-   * @param cursor null to begin
-   * @param giveUp called in the place of the job's end if a node cannot list its slots
+   * @param cursor null to start
+   * @param giveUp called instead of ending the job if a node cannot list its slots
    */
   constructor(
     private readonly job: Job,
@@ -79,7 +79,7 @@ export class SlotScan {
     const { job, slot, place, visited } = this;
     const args = ['SCAN', 'SLOTS', ...[slot, place, visited].map(String), ...job.args.slice(2)];
     job.ask([{ to: slot, args, kind: Kind.Read, isMovable: false }], ([{ reply, lane }]) => {
-      // The slot has gone to a node of another kind.
+      // The slot has moved to a node that cannot scan by slot.
       if (lane !== null && errorTextOf(reply) === 'ERR invalid cursor') return this.listAgain(lane.shard);
       if (isErrorReply(reply)) return job.end(reply);
       const elements = elementsOf(reply);
@@ -98,9 +98,9 @@ export class SlotScan {
   private list(owner: Shard, width: number): void {
     const { job } = this;
     const { map } = job.routing;
-    // A node has the error for this.
+    // Let a node produce the error for invalid options.
     if (!this.hasValidOptions) return this.giveUp();
-    // The cursor may be one of scan.ts for such a node.
+    // Start over, because for a node that cannot scan by slot the cursor may be one from scan.ts.
     if (this.place !== 0) this.slot = this.place = 0;
     const holdersOf = (slot: number): Shard[] => [
       map.owners.of(slot) ?? owner,

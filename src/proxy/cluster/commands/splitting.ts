@@ -1,6 +1,6 @@
 /**
- * Splits MGET, DEL and their like by slot, and joins the replies. Each piece runs once; the whole is not atomic.
- * MSET is split only on request, because two of them could leave a mix of their values for ever.
+ * Splits multi-key commands such as MGET and DEL by slot, and merges the replies. Each piece runs exactly once, but the command is not
+ * atomic. MSET is split only on request, because two concurrent ones could leave a permanent mix of their values.
  */
 import { pushAll } from '../../../base/platform/arrays.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
@@ -24,7 +24,7 @@ const MSET_NOT_ATOMIC = errorReply(
 interface Piece {
   readonly slot: number;
   readonly args: Word[];
-  /** The places of its keys among the command's keys. */
+  /** The positions of this piece's keys among the command's keys. */
   readonly places: number[];
 }
 
@@ -72,7 +72,7 @@ export function sendSplit(
         pushAll(answerHolds, holds.splice(0));
       }
       releaseAll(holds);
-      // The invalidation of a key must not pass the reply that has its value.
+      // The invalidation of a key must not overtake the reply that has its value.
       if (--missing > 0) return replies.holdMessagesFor(number);
       replies.count(-heldBytes);
       const failure = isTooLarge ? TOO_LARGE : failureOf(pieces, answers, kind);
@@ -89,7 +89,7 @@ export function sendSplit(
   return true;
 }
 
-/** The pieces of a command, with its large arguments as they are. */
+/** Encodes a command as pieces, without copying its large arguments. */
 function encodeWords(words: readonly Word[]): Buffer[] {
   const encode = (word: Word): Buffer[] =>
     typeof word === 'string' ? [bulk(word)] : [encodeReply(`$${word.length}`), word, encodeReply('')];

@@ -1,4 +1,4 @@
-/** Resolves the ends of a blocking XREAD (commands/stream-ends.ts) before it becomes a part, so that the ids follow it to another shard. */
+/** Resolves `$` and `+` in a blocking XREAD (commands/stream-ends.ts) before it is routed, so that the ids follow it to another shard. */
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
@@ -13,7 +13,7 @@ import type { CommandQueue } from '../../state/command-queue.js';
 import { Company, Part } from '../order/part.js';
 import type { Job } from './job.js';
 
-/** The questions go with the earlier commands of a pipeline, because one of those may make another client add the awaited entry. */
+/** The id lookups are sent with the earlier commands of a pipeline, because one of those may make another client add the awaited entry. */
 export function readFromEnds(job: Job, queue: CommandQueue): void {
   const { args, number, routing } = job;
   const { clock } = routing.context.platform;

@@ -1,6 +1,6 @@
 /**
- * A client's transaction and its WATCH. The proxy collects the commands, and sends them with EXEC as one part, so that a redirection
- * moves the whole. The first key fixes the slot.
+ * A client's transaction and its WATCH. The proxy collects the commands, and sends them with EXEC as one part, so that a redirection moves
+ * all of them. The first key fixes the slot.
  */
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
@@ -19,13 +19,16 @@ const EXEC = commandOf(['EXEC'], Kind.Exec);
 const UNWATCH = commandOf(['UNWATCH'], Kind.Unwatch);
 const TOO_LARGE = errorReply("ERR The transaction is larger than the proxy's limit for one client");
 const REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN) /;
-/** The objects around the bytes of a command. */
+/** The estimated memory overhead of one queued command. */
 const OVERHEAD_BYTES = 128;
 
 interface Open {
-  /** From MULTI on. */
+  /** The transaction's commands, starting with MULTI. */
   readonly commands: PartCommand[];
-  /** The commands that have no reply yet: their numbers by their places. They get the server's own if EXEC has arrived with them. */
+  /**
+   * The commands without a reply so far: their numbers, by position in the transaction. They get the server's replies if EXEC arrives with
+   * them.
+   */
   readonly unanswered: Map<number, number>;
   /** The buffers of large commands and replies. */
   readonly holds: SharedBuffer[];
@@ -38,12 +41,12 @@ interface Watch {
   readonly slot: number;
   readonly lanes: Set<Lane>;
   readonly wasAsked: boolean;
-  /** The reply to EXEC, if it must not run. */
+  /** Why EXEC must not run; null if it may. */
   verdict: 'changed' | 'several slots' | null;
 }
 
 export class Transactions {
-  /** A server has accepted a MULTI of the present user. After a refused one the commands would run one by one. */
+  /** Whether a server has accepted a MULTI from the current user. After a refused MULTI the commands would run one by one. */
   isPermitted = false;
   private open: Open | null = null;
   private watch: Watch | null = null;
@@ -66,7 +69,7 @@ export class Transactions {
     return this.watch?.lanes.has(lane) === true;
   }
 
-  /** @param number null if MULTI has its reply */
+  /** @param number the command number of MULTI; null if it has been answered already */
   begin(number: number | null): void {
     const unanswered = new Map(number === null ? [] : [[0, number]]);
     this.open = {
@@ -79,7 +82,7 @@ export class Transactions {
     };
   }
 
-  /** Tries an empty transaction before the first one of a user. */
+  /** Checks a user's permission with an empty transaction before its first real one. */
   beginFirst(job: Job): void {
     const onReplies = ([reply]: readonly Buffer[]): void => {
       this.isPermitted = !isErrorReply(reply);
@@ -115,7 +118,7 @@ export class Transactions {
     this.routing.replies.reply(number, error);
   }
 
-  /** Answers the commands so far, because the client waits for that before it sends EXEC. */
+  /** Replies QUEUED to the commands so far, because the client waits for that before it sends EXEC. */
   answerQueued(): void {
     if (this.open === null) return;
     const { unanswered } = this.open;
@@ -133,7 +136,7 @@ export class Transactions {
     if (watch !== null && (watch.verdict !== null || watch.lanes.size > 1))
       return this.discard(number, changed);
     const onReplies = (replies: readonly Buffer[], answerer: Lane | null): void => {
-      // Only a part for a fixed shard gets its redirection.
+      // Only a part for a fixed shard sees its redirection as a reply.
       const isMoved = answerer === null && REDIRECTED.test(errorTextOf(replies[0]));
       for (const [place, own] of open.unanswered) {
         const reply = answerer === null ? (place === 0 ? OK : QUEUED) : withHint(replies[place]);
@@ -166,7 +169,7 @@ export class Transactions {
     const [slot = ANY_SHARD] = slots;
     if (this.watch !== null && slot >= 0) slots.add(this.watch.slot);
     if (slots.size > 1) {
-      // A client that has not waited for this reply must not get a transaction without its protection.
+      // Keep a watch, because a client that has not waited for this reply must not get an unprotected transaction.
       this.watch ??= { slot, lanes: new Set(), wasAsked: false, verdict: null };
       this.watch.verdict = 'several slots';
       return job.end(CROSS_SLOT);
@@ -207,7 +210,7 @@ export class Transactions {
   }
 }
 
-/** A command that has got QUEUED from the proxy may have been refused by the server. EXEC then tells why. */
+/** The reply to EXEC. If the server has refused a command to which the proxy replied QUEUED, this reply gives the reason. */
 function execReplyOf({ unanswered }: Open, replies: readonly Buffer[], isFromServer: boolean): Buffer {
   const reply = replies[replies.length - 1];
   if (!isFromServer) return transactionFailedFor(reply);

@@ -7,7 +7,7 @@ import type { ConnectionState } from '../../state/connection-state.js';
 import type { StateRecorder } from '../../state/state-recorder.js';
 import type { Confirmation } from '../../state/subscriptions.js';
 
-/** `add` gets one whole reply to the oldest command. */
+/** The receiver of a lane's output. `add` gets one complete reply to the oldest command. */
 export interface LaneOutput extends ReplyOutput {
   onMessage(bytes: Buffer): void;
 }
@@ -46,7 +46,7 @@ export class LaneReplies extends ClientReplies {
     this.lane.flush();
   }
 
-  /** The counts in a shard's confirmations are not those of the client, so the command only gets OK. */
+  /** A subscription command is answered with OK, because the counts in one shard's confirmations are not the client's totals. */
   protected override finishCommand(): void {
     if (this.passes === 'confirmation') this.lane.add(OK, 0, OK.length);
     super.finishCommand();

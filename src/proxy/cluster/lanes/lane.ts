@@ -1,6 +1,6 @@
 /**
- * A client's way to one shard. It has the parts of a client before a group, so it has a session, and outlasts failovers with its state.
- * It adds the fence: after a redirection no later command of the lane runs, until the redirected one is sent again.
+ * A client's connection to one shard. A lane works like a client of a group's proxy: it has a session, and survives failovers with its
+ * state. It adds the fence: after a redirection no later command of the lane runs until the redirected one is resent.
  */
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../../commands/kinds.js';
@@ -27,16 +27,16 @@ import { LaneReplies, type LaneOutput } from './lane-replies.js';
 
 const IDLE_PURPOSE = /^(?:timeout|it was idle)$/;
 
-/** The client of a lane. The calls come in the middle of the lane's work, so the client acts on them in its next `advance`. */
+/** The client that owns a lane. The calls arrive in the middle of the lane's work, so the client acts on them in its next `advance`. */
 export interface LaneOwner extends UpstreamOwner {
   readonly context: ProxyContext;
   readonly name: string;
   readonly needsProtection: boolean;
-  /** See `ShardMap.mark`. */
+  /** The token that authenticates redirections; see `ShardMap.mark`. */
   readonly mark: string;
   /** Whether the client subscribes at every master (messages/feeds.ts). */
   readonly hasFeeds: boolean;
-  /** A reply to a part without an errand. The bytes stay until {@link flush}. */
+  /** Receives the reply to a part without a subrequest. The bytes stay valid until {@link flush}. */
   onReply(part: Part, bytes: Buffer, start: number, end: number): void;
   onErrandDone(part: Part, lane: Lane, replies: readonly Buffer[]): void;
   onRedirected(part: Part, lane: Lane, redirection: Redirection): void;
@@ -44,7 +44,7 @@ export interface LaneOwner extends UpstreamOwner {
   onShardChannelsLost(): void;
   /** The master has refused the lane's first connection with this error. */
   onShardFull(lane: Lane, error: Buffer): void;
-  /** The master runs a slow script. Returns true if the part goes to another shard. */
+  /** Called when the master is running a slow script. Returns true if the part goes to another shard. */
   evades(part: Part, lane: Lane): boolean;
   /** The lane has something to do. */
   wake(lane: Lane): void;
@@ -59,9 +59,9 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   hasFence = false;
   /** Without a fence: the slots that have a part in flight. Null if there are none. */
   busySlots: Set<number> | null = null;
-  /** It has carried a command for a slot, or a message. */
+  /** Whether the lane has carried a command for a slot, or a message. */
   isUsed = false;
-  /** The shard's count of losses before the writes that no WAIT has covered; null without any write. */
+  /** The shard's `lossCount` before the writes that no WAIT has covered; null without any write. */
   lossCountAtWrite: number | null = null;
   /** The counts of the last WAIT or WAITAOF; null if a write has followed it. */
   confirmedCounts: readonly number[] | null = null;
@@ -73,11 +73,11 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   /** The part of each command in the queue; null for a command whose reply is dropped. */
   private readonly parts = new Fifo<Part | null>();
   private isFenced = false;
-  /** No link has got the commands from this number on. */
+  /** The commands from this number on have not been sent on any link. */
   private sentEnd = 0;
   /** The node that the present link is meant for. */
   private nodeId = '';
-  /** The replies to the present errand so far, and the first redirection among them. */
+  /** The replies to the current subrequest so far, and the first redirection among them. */
   private errandReplies: Buffer[] | null = null;
   private redirection: Redirection | null = null;
 
@@ -135,7 +135,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.parts.length === 0;
   }
 
-  /** Counts the commands that the lane has got, and those of them that have their replies. */
+  /** Counts the commands that the lane has received. `repliedCount` counts those with a reply. */
   get commandCount(): number {
     return this.queue.tail;
   }
@@ -230,7 +230,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     this.peer.close();
   }
 
-  // The following methods are for the parts that the lane has in common with a client before a group.
+  // The following methods serve the components that a lane shares with a client of a group's proxy.
 
   advance(): void {
     this.owner.wake(this);
@@ -248,7 +248,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     this.owner.onMismatch(detail);
   }
 
-  /** The hot path. */
+  /** The hot path: receives one complete reply. */
   add(bytes: Buffer, start = 0, end = bytes.length): void {
     if (this.isClosed) return;
     if (this.parts.length !== this.queue.tail - this.queue.head)
@@ -292,7 +292,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   onNewLink(): void {
     const { ssubscribe } = this.state.subscriptions;
     if (this.state.place !== null) return;
-    // Their slots may have moved, so the client subscribes again wherever they are.
+    // The slots of the shard channels may have moved, so the client subscribes again at their current owners.
     if (ssubscribe.size > 0) this.owner.onShardChannelsLost();
     ssubscribe.clear();
   }
@@ -304,7 +304,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   isForcedUnsubscription(reply: Buffer): boolean {
     const { state } = this;
-    // A node leaves a feed its shard channels when their slots move.
+    // A node lets a feed keep its shard channels when their slots move.
     if (state.place !== null) return false;
     const type: ReplyType = reply[0];
     const leaving = this.unsubscribingChannel;
@@ -317,7 +317,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return leaving === null || channel === leaving || state.subscriptions.ssubscribe.has(channel ?? '');
   }
 
-  /** A client that is busy with other shards is not idle. */
+  /** Whether the client survives a deliberate disconnect. It survives an idle timeout, because it may be busy with other shards. */
   outlasts(purpose: string): boolean {
     return IDLE_PURPOSE.test(purpose) && !this.owner.isLatest(this);
   }
@@ -333,7 +333,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return encodeCommand(['SESSION', 'FENCE', this.owner.mark, this.nodeId]);
   }
 
-  /** The address may have passed to another node since the proxy's own connection was made. */
+  /** Verifies the node's id, because the address may have passed to another node since the control connection was made. */
   private onFenceReply(reply: Buffer): void {
     const { upstream } = this;
     const text = errorTextOf(reply);
@@ -347,7 +347,10 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     }
   }
 
-  /** A script may write and then return any error. A stock server does not mark its own, so there the script must not have the word. */
+  /**
+   * Parses a redirection. A script may write and then return any error, and a stock server does not mark its own redirections, so there the
+   * script's source must not contain the error code.
+   */
   private redirectionOf(reply: Buffer, number: number): Redirection | null {
     const { queue, owner } = this;
     const redirection = redirectionIn(reply, owner.mark);
@@ -360,7 +363,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.hasFence || code.test(command.latin1Slice()) || code.test(source ?? '') ? null : redirection;
   }
 
-  /** The fence of a server ends with its link. So the lane itself refuses the commands after a redirection that it has not sent. */
+  /** A server's fence ends with its link. So after a redirection the lane itself refuses the later commands that it has not sent yet. */
   private withdraw(): void {
     const { queue, parts } = this;
     let isBehindFence = this.isFenced;

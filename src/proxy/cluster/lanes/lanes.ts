@@ -8,7 +8,7 @@ import { Lane, type LaneOwner } from './lane.js';
 
 export class Lanes {
   all: readonly Lane[] = [];
-  /** The lane of the last part. */
+  /** The lane that carried the last part. */
   latest: Lane | null = null;
   /** The login, the protocol, the name and the settings that a server has accepted. */
   readonly identity = new ConnectionState();
@@ -18,9 +18,9 @@ export class Lanes {
   choosesCaching = false;
   /** A lane with writes has ended since the last WAIT. */
   hasLostWrites = false;
-  /** By the number of the shard. */
+  /** The lanes by shard number. */
   private readonly byShard: (Lane | undefined)[] = [];
-  /** By the number of the shard. They outlive a lane. */
+  /** The acknowledged writes by shard number. They outlive a lane. */
   private readonly writes: (AcknowledgedWrites | undefined)[] = [];
   private readonly awake: Lane[] = [];
 
@@ -43,12 +43,12 @@ export class Lanes {
     return lane;
   }
 
-  /** Takes over the identity that the server of a lane has just accepted. */
+  /** Adopts the login and settings that the server of a lane has just accepted. */
   adopt({ state }: Lane): void {
     copyIdentity(state, this.identity);
   }
 
-  /** The lane gets no further part. It ends in {@link work}, because it may be in the middle of a reply now. */
+  /** Stops using a lane. It is closed in {@link work}, because it may be in the middle of a reply now. */
   close(lane: Lane): void {
     if (this.find(lane.shard) !== lane) return;
     lane.isClosed = true;
@@ -60,7 +60,7 @@ export class Lanes {
     this.onClosed(lane);
   }
 
-  /** As RESET does. */
+  /** Closes all lanes and clears the connection state, for RESET. */
   reset(): void {
     this.identity.reset();
     this.tracking = [];
@@ -74,7 +74,7 @@ export class Lanes {
     this.awake.push(lane);
   }
 
-  /** Lets the lanes send that have something to do. */
+  /** Runs the lanes that have something to send. */
   work(): void {
     for (let lane; (lane = this.awake.pop()) !== undefined;) {
       lane.isAwake = false;

@@ -1,6 +1,6 @@
 /**
- * Each master's account of its own slots. Two such accounts, taken before and after a command for all shards, tell whether keys can have
- * escaped it. The map cannot tell that: it merges hearsay, and stays as it is when a node does not answer. Pure.
+ * Each master's report of its own slots. Reports from before and after a command for all shards show whether keys can have escaped it. The
+ * shard map cannot show that, because it merges second-hand views, and stays unchanged when a node does not respond. Pure.
  */
 import { rangesOf, type NodeView } from '../../../client/cluster-nodes.js';
 import { slotsText } from '../../../client/slot-map.js';
@@ -8,7 +8,7 @@ import type { Shard } from './shard.js';
 
 export type Holdings = ReadonlyMap<Shard, NodeView>;
 
-/** Why the holdings do not account for each key exactly once; null if they do. */
+/** Why the reports do not cover each key exactly once; null if they do. */
 export function gapIn(holdings: Holdings, masters: readonly Shard[]): string | null {
   const views = [...holdings.values()];
   const silent = masters.find((shard) => shard.slotCount > 0 && !holdings.has(shard));
@@ -26,15 +26,15 @@ export function gapIn(holdings: Holdings, masters: readonly Shard[]): string | n
 }
 
 /**
- * The shards that may have got keys from another one after they had run a command, or lost keys before. It is empty if no key can have escaped.
- * @param receivers the shards that have run the command after all others
+ * The shards that may have received keys after running a command, or lost keys before running it. Empty if no key can have escaped.
+ * @param targets the shards that have run the command after all others
  */
 export function unsettledShards(before: Holdings, after: Holdings, receivers: ReadonlySet<Shard>): Shard[] {
   const changed = [...new Set([...before.keys(), ...after.keys()])].filter((shard) => {
     const [old, now] = [before.get(shard), after.get(shard)];
     return textOf(old) !== textOf(now) || hasNewEpoch(old, now);
   });
-  // A resharding key by key never rests, but its keys only go to a shard that is asked later.
+  // A key-by-key resharding never pauses, but its keys only move to a shard that runs the command later.
   const followsOrder = (shard: Shard): boolean => {
     const [old, now] = [before.get(shard), after.get(shard)];
     if (old === undefined || now === undefined) return false;

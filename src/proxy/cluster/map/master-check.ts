@@ -3,9 +3,9 @@ import { parseClusterNodes } from '../../../client/cluster-nodes.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
 import type { WatchedServer } from '../../servers/watched-server.js';
 
-/** The facts hold for one connection of the server. */
+/** The facts about a master, valid for one control connection. */
 export class MasterCheck {
-  /** Null until the node has answered. */
+  /** The node's id; null until it has responded. */
   nodeId: string | null = null;
   hasQuorum = true;
   /** Whether the node guards scripts and scans by slot. It is known with the id. */

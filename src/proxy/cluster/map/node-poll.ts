@@ -1,4 +1,4 @@
-/** Asks the nodes of a cluster for their views. Each node has one question at a time, so a node that hangs delays no other. */
+/** Polls the nodes of a cluster for their views. Each node has at most one request in flight, so a node that hangs delays no other. */
 import { isError } from '../../../base/platform/is-error.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { NodeView } from '../../../client/cluster-nodes.js';
@@ -7,7 +7,7 @@ import { ReplyError } from '../../../client/reply.js';
 import type { ProxyContext } from '../../context.js';
 
 const TIMEOUT_MS = 1000;
-/** A failed connection is expensive with TLS, so routine questions skip that node for this time. */
+/** Routine polls skip a node for this long after a failed connection, which is expensive with TLS. */
 const RETRY_MS = 250;
 
 type Answer = Error | readonly NodeView[];
@@ -17,7 +17,7 @@ interface Asked {
   isAwaited: boolean;
   failures: number;
   retryAtMs: number;
-  /** They wait for a question that has not been sent. */
+  /** The callbacks that wait for a request which has not been sent yet. */
   callbacks: ((answer: Answer) => void)[];
 }
 
@@ -29,7 +29,7 @@ export class NodePoll {
     private readonly onAnswer: (address: HostAndPort, answer: Answer) => void,
   ) {}
 
-  /** @param callback called when a question that was sent after this call has been answered or has failed */
+  /** @param callback called when a request sent after this call has succeeded or failed */
   ask(address: HostAndPort, callback?: (answer: Answer) => void): void {
     const { platform, credentials } = this.context;
     const name = formatAddress(address);
@@ -50,7 +50,7 @@ export class NodePoll {
       if (this.nodes.get(name) !== node) return;
       node.isAwaited = false;
       node.failures = isError(answer) && !(answer instanceof ReplyError) ? node.failures + 1 : 0;
-      // A change of role closes the connection once.
+      // The first failure is retried immediately, because a role change closes the connection once.
       node.retryAtMs = node.failures > 1 ? platform.clock.monotonicMs() + RETRY_MS : 0;
       this.onAnswer(address, answer);
       for (const each of callbacks) each(answer);
@@ -58,7 +58,7 @@ export class NodePoll {
     });
   }
 
-  /** The next question looks the name up again. */
+  /** Drops the connection, so that the next request resolves the name again. */
   reconnect(address: HostAndPort): void {
     this.nodes.get(formatAddress(address))?.query.close();
   }

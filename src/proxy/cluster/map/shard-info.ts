@@ -1,17 +1,20 @@
-/** Asks the master of a shard for INFO on the proxy's own connection. Clients that wait for the same sections share one question. */
+/** Requests INFO from a shard's master on the proxy's control connection. Clients that wait for the same sections share one request. */
 import type { WatchedServer } from '../../servers/watched-server.js';
 
 /** Gets null if the master has refused or failed. */
 type Callback = (text: string | null) => void;
 
 export class ShardInfo {
-  /** One question is in flight at a time, so that clients cannot delay the checks on that connection. */
+  /** The callbacks of the request in flight. There is only one, so that clients cannot delay the checks on the control connection. */
   private asked: Callback[] | null = null;
   private readonly waiting = new Map<string, Callback[]>();
 
   constructor(private readonly shard: { readonly server: WatchedServer }) {}
 
-  /** The answer is as new as this call. @param command its words have no blanks */
+  /**
+   * Requests INFO. The response is at least as new as this call.
+   * @param command its arguments contain no spaces
+   */
   ask(command: readonly string[], callback: Callback): void {
     const line = command.join(' ');
     const callbacks = this.waiting.get(line) ?? [];
@@ -20,7 +23,7 @@ export class ShardInfo {
     this.askNext();
   }
 
-  /** Nobody waits for a master that has failed. */
+  /** Fails all waiting requests, because the master has failed. */
   giveUp(): void {
     const callbacks = [this.asked ?? [], ...this.waiting.values()].flat();
     this.asked = null;

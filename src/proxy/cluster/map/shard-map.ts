@@ -1,9 +1,19 @@
 /**
- * Knows the shards of a cluster, and the shard of each slot. It asks one node after the other, and the nodes of a shard without a
- * master more often. A slot keeps its last shard until another one claims it.
+ * The proxy's map of a cluster: its shards, their masters, and the shard of each slot. The only source is CLUSTER NODES, and any one reply
+ * can mislead. The node may be on the stale side of a partition, may have been reset, or may belong to another cluster that has taken over
+ * its address.
  *
- * The map stays with one cluster. A node of `vedette serve` proves that it belongs to the group by accepting the proxy's login. Any other
- * cluster has no id, so the map stays with the first one that has shown it a slot, and knows it by the ids of its nodes.
+ * The map keeps three invariants. It stays with one cluster. A `Shard` object keeps its identity across failovers, because the clients'
+ * sessions belong to it. And a slot keeps its last shard until another one claims it.
+ *
+ * The map polls the nodes in turn, and the replicas of a shard without a working master more often. It first decides whether a view is from
+ * its own cluster. Under `vedette serve` a node proves that by accepting the proxy's login. Any other cluster has no id, so the map stays
+ * with the first one that shows it a slot, and accepts views that contain at least half of the known nodes. A smaller view is accepted only
+ * after some seconds without a better one, and a first view from a minority only after a wait.
+ *
+ * The claims of an accepted view are merged by config epoch (client/slot-map.ts). Each claimant is then matched to a shard: the one of
+ * which it is the master, else one of which it was a replica and whose master claims nothing, else a new one. Finally `reconcile` updates
+ * the availability of the shards, drops the retired ones, chooses the shards for pub/sub, and notifies the clients.
  */
 import { addressTranslation, formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
 import { isSuspected, reachesMajority, type NodeView } from '../../../client/cluster-nodes.js';
@@ -22,19 +32,19 @@ import { Shard } from './shard.js';
 import { SlotOwners } from './slot-owners.js';
 
 const POLL_MS = 100;
-/** The successor of a master that has ended or is late comes soon, so the rounds are quicker for a time. */
+/** The poll interval for a short time after a master has failed or become slow, because its successor will appear soon. */
 const HURRIED_POLL_MS = 15;
 const HURRY_MS = 1000;
-/** A view that lacks most of the known nodes counts only when no better one has come for this long. */
+/** A view that lacks most of the known nodes is accepted only when no better one has arrived for this long. */
 const SHRINKING_MS = 3000;
 /** A new proxy waits this long for the view of a majority before it follows a node that may be cut off. */
 const MINORITY_WAIT_MS = 1500;
-/** The nodes of a new cluster may have slots before they know each other. */
+/** A foreign view is logged only after this time, because the nodes of a new cluster may have slots before they know each other. */
 const MEETING_MS = 5000;
 
 /**
- * Messages wait so long for a shard's next master, which covers the default of `cluster-node-timeout`. No event ends the wait for a shard
- * that only the proxy cannot reach.
+ * How long messages wait for a shard's next master; this covers the default `cluster-node-timeout`. The limit is needed because no event
+ * ends the wait for a shard that only the proxy cannot reach.
  */
 const LONGEST_FAILOVER_MS = 20_000;
 
@@ -48,17 +58,17 @@ export class ShardMap {
   readonly owners = new SlotOwners<Shard>();
   /** Counts the changes of {@link owners}. */
   version = 0;
-  /** Counts the times that slots were opened for a move key by key. */
+  /** Counts how often slots were opened for a key-by-key migration. */
   openings = 0;
-  /** Clients without feeds subscribe here. Null while no shard is available. */
+  /** The shard at which clients without feeds subscribe. Null while no shard is available. */
   messageShard: Shard | null = null;
-  /** Gets PUBLISH. It is waited for while it recovers, because a later message at another shard could overtake an earlier one. */
+  /** The shard that gets PUBLISH. It is kept while it recovers, because a later message at another shard could overtake an earlier one. */
   publishShard: Shard | null = null;
   /** The available shards that have slots. */
   available: readonly Shard[] = [];
   nodes: ReadonlyMap<string, ClusterNode> = new Map();
   problem = 'No node of the cluster has answered yet.';
-  /** Ends the redirections of Vedette nodes (cluster/redirection/fence.ts). */
+  /** The random token that Vedette nodes append to their redirections, so that scripts cannot forge them (cluster/redirection/fence.ts). */
   readonly mark: string;
 
   private shards: Shard[] = [];
@@ -76,10 +86,10 @@ export class ShardMap {
   private lastWarning = '';
   /** The nodes that the last master with a quorum did not reach. */
   private suspectedIds: readonly string[] = [];
-  /** The addresses at which another cluster answers, and when to say so in the log; Infinity after that. */
+  /** The addresses at which another cluster responds, and when to log that; Infinity once it is logged. */
   private readonly strangers = new Map<string, number>();
 
-  /** @param onChange called when an answer of this map or of one of its shards may have changed */
+  /** @param onChange called when the routing of this map or of one of its shards may have changed */
   constructor(
     private readonly context: ProxyContext,
     public seeds: readonly HostAndPort[],
@@ -97,7 +107,10 @@ export class ShardMap {
     return (isWhole ? this.owners.of(0)?.choose()?.address : null) ?? null;
   }
 
-  /** The shards that may have keys, in an order that all proxies agree on. Keys that move one by one move towards its end. */
+  /**
+   * The shards that may have keys, in an order that all proxies agree on. Importing shards come last, so keys that migrate one by one move
+   * towards the end.
+   */
   get masters(): Shard[] {
     const mayGetKeys = ({ isAvailable, isNew, answers, importing }: Shard): boolean =>
       isAvailable || isNew || (answers && importing.length > 0);
@@ -117,7 +130,10 @@ export class ShardMap {
       .join('\n');
   }
 
-  /** Whether subscribers can have their messages from the shards that have published them (messages/feeds.ts). */
+  /**
+   * Whether the shards keep a message backlog, so that subscribers can get each message from the shard where it was published
+   * (messages/feeds.ts).
+   */
   get keepsMessages(): boolean {
     const owners = this.shards.filter(({ slotCount }) => slotCount > 0);
     return (
@@ -126,7 +142,7 @@ export class ShardMap {
     );
   }
 
-  /** Whether a shard that keeps messages has just lost its master, and has enough nodes for another one. */
+  /** Whether a shard with a message backlog has just lost its master, and has enough nodes to elect another. */
   isRecovering({ keepsMessages, slotCount, lostAtMs, masterId, members }: Shard): boolean {
     const limitMs = Math.min(LONGEST_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
     if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
@@ -158,7 +174,7 @@ export class ShardMap {
     for (const shard of this.shards) shard.close();
   }
 
-  /** Asks the masters of these shards for their views. Calls back when all have answered or failed. */
+  /** Asks the masters of these shards for their views. Calls back when all have responded or failed. */
   refresh(shards: readonly Shard[], callback: (holdings: Holdings) => void): void {
     const holdings = new Map<Shard, NodeView>();
     let missing = shards.length;
@@ -172,7 +188,7 @@ export class ShardMap {
     }
   }
 
-  /** The next cluster that answers replaces the known one. */
+  /** Forgets the known cluster, so that the next one that responds replaces it. */
   forgetCluster(): void {
     this.claims = new SlotMap();
     this.nodes = new Map();
@@ -189,17 +205,20 @@ export class ShardMap {
     });
   }
 
-  /** A node has named another one for a slot. The two know best who owns it. */
+  /** Polls both nodes of a redirection, because they know best who owns the slot. */
   noteRedirection(source: Shard, announced: HostAndPort): void {
     const address = this.toReachable(announced);
     this.poll.ask(source.server.address);
     if (this.addresses.some((known) => sameAddress(known, address))) this.poll.ask(address);
   }
 
-  /** The shard that imports a slot from another one; null if it is not known yet. @param announced its address in ASK */
+  /**
+   * The shard that imports a slot from `source`; null if it is not known yet.
+   * @param announced the importer's address in the ASK redirection
+   */
   importerOf(source: Shard, slot: number, announced: HostAndPort): Shard | null {
     const address = this.toReachable(announced);
-    // ASK may have a host name where the views have a number.
+    // ASK may have a host name where the views have an IP address.
     const node =
       [...this.nodes.values()].find((each) => sameAddress(each.address, address)) ??
       this.nodes.get(source.migrating.get(slot) ?? '');
@@ -216,7 +235,7 @@ export class ShardMap {
 
   private get addresses(): HostAndPort[] {
     const known = [...this.nodes.values()].map(({ address }) => address);
-    // The members keep the seeds current, also when the known nodes are gone.
+    // Include the seeds, which the members keep current even when the known nodes are gone.
     const needsSeeds = this.isLoginExclusive && this.troubled.length > 0;
     if (this.available.length > 0 && known.length > 0 && !needsSeeds) return known;
     return [...known, ...this.seeds.filter((seed) => !known.some((each) => sameAddress(each, seed)))];
@@ -230,7 +249,7 @@ export class ShardMap {
     return this.context.platform.clock.monotonicMs();
   }
 
-  /** Only a majority of the masters can mark a node as failed, and shards that elect by themselves serve without one. */
+  /** Whether at most half of the shards work. No node is then marked as FAIL, although shards that elect by themselves keep serving. */
   private get lacksMajority(): boolean {
     return this.available.length <= this.troubled.length;
   }
@@ -255,7 +274,7 @@ export class ShardMap {
 
   private tick(): void {
     this.review(false);
-    // Each member of a cluster has a proxy. Those without clients would only keep the nodes from their election.
+    // Poll less often without clients. Each member of a cluster has a proxy, and their polls would only slow the nodes' election.
     const isResting = this.messageShard?.isResting === true;
     const isDue = this.nowMs - this.polledAtMs >= (isResting ? RESTING_POLL_MS : POLL_MS);
     if (isDue) {
@@ -269,7 +288,10 @@ export class ShardMap {
     this.schedule();
   }
 
-  /** Subscribers wait until a master suspects the nodes of a lost shard, and its turn may come only after all the silent ones. */
+  /**
+   * Polls a working master out of turn. Subscribers wait until a master suspects the nodes of a lost shard, and its regular turn may come
+   * only after all the silent nodes.
+   */
   private askForSuspicions(): void {
     const isOverdue = (shard: Shard): boolean =>
       !shard.isAvailable && this.nowMs - shard.lostAtMs >= HURRY_MS && this.isRecovering(shard);
@@ -350,7 +372,9 @@ export class ShardMap {
     this.review(hasChanged);
   }
 
-  /** The first view may come from the stale side of a partition. Then the nodes that it suspects are asked. */
+  /**
+   * Whether to distrust the first view, which may come from the stale side of a partition. The nodes that it suspects are polled meanwhile.
+   */
   private awaitsMajority(source: HostAndPort, views: readonly NodeView[]): boolean {
     // The shards of `vedette serve` need no majority of the masters, and a stale one does not serve.
     if (this.version > 0 || this.isLoginExclusive || reachesMajority(views)) return false;
@@ -361,7 +385,10 @@ export class ShardMap {
     return true;
   }
 
-  /** One known id proves nothing, because a node keeps its id when it is removed and joins another cluster. */
+  /**
+   * Whether a view is from this map's cluster. One known id proves nothing, because a node keeps its id when it is removed and joins
+   * another cluster.
+   */
   private isUsable(views: readonly NodeView[]): boolean {
     if (this.version === 0 || this.hasMostNodes(views)) return true;
     const isOwnCluster = this.isLoginExclusive || 2 * this.knownCountIn(views) >= views.length;
@@ -403,7 +430,7 @@ export class ShardMap {
     this.nodes = nodes;
   }
 
-  /** Returns true if a slot has another shard, or a shard another server. */
+  /** Applies the merged slot claims. Returns true if a slot has another shard, or a shard another server. */
   private followClaims(claims: ReadonlyMap<string, SlotOwner>): boolean {
     const { owners } = this;
     const losers = new Set<Shard | null>();
@@ -434,7 +461,7 @@ export class ShardMap {
     return this.followMembers() || hasNewServer || losers.size > 0;
   }
 
-  /** Notes the replicas of each shard, and the masters without slots. Returns true if a shard has another server. */
+  /** Updates the replicas of each shard, and the masters without slots. Returns true if a shard has another server. */
   private followMembers(): boolean {
     const { nodes, shards } = this;
     const isMaster = (id: string): boolean => {
@@ -463,7 +490,7 @@ export class ShardMap {
     return hasNewServer;
   }
 
-  /** A node that was a master without slots may have joined another shard since. */
+  /** The shard of which a node is the master, unless it had no slots and has since joined another shard. */
   private shardOfMaster(id: string): Shard | undefined {
     const shard = this.shards.find(({ masterId }) => masterId === id);
     const hasJoined = shard?.slotCount === 0 && this.shards.some(({ members }) => members.has(id));
@@ -497,11 +524,11 @@ export class ShardMap {
     for (const { answers, info } of this.shards) if (!answers) info.giveUp();
   }
 
-  /** It changes only when it must, because messages are lost while the subscribers move. */
+  /** Chooses the shard for subscriptions. It changes only when it must, because messages are lost while subscribers move. */
   private chooseMessageShard(): Shard | null {
     const { available, messageShard, owners } = this;
     if (messageShard !== null && available.includes(messageShard)) return messageShard;
-    // All proxies begin with the same shard, whichever answers first.
+    // All proxies start with the same shard, no matter which one responds first.
     const first = owners.find((owner) => owner.isAvailable || owner.isNew);
     return first?.isAvailable === true ? first : null;
   }

@@ -7,11 +7,14 @@ import { WatchedServer, type ServerWatcher } from '../../servers/watched-server.
 import { MasterCheck } from './master-check.js';
 import { ShardInfo } from './shard-info.js';
 
-/** Each proxy asks each master. The end of a master, and a change of its role, close the connection and need no poll. */
+/**
+ * The poll interval is long, because every proxy polls every master. A master's exit or role change closes the connection, and needs no
+ * poll.
+ */
 const POLL_INTERVAL_MS = 250;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
 const ASIDE_MS = 2000;
-/** A master without slots gets no successor. When the cluster has given it up, it still has this long to tell what it has run. */
+/** A master without slots gets no successor. After the cluster has dropped it, it has this long to report which commands it has run. */
 const LAST_CHANCE_MS = 1000;
 const FIRST_ANSWER_MS = 500;
 
@@ -20,39 +23,39 @@ export class Shard implements Route, ServerWatcher {
   readonly isHolding = false;
   /** The ids of the nodes that may become its master. */
   readonly members = new Set<string>();
-  /** The digests of scripts that need no SCRIPT LOAD here, or the count of scripts at which the proxy did not know one. */
+  /** By digest: `loaded` for scripts that need no SCRIPT LOAD here, or the store's script count at the time when the source was unknown. */
   readonly scripts = new Map<string, 'loaded' | number>();
   readonly info: ShardInfo = new ShardInfo(this);
   server: WatchedServer;
-  /** For messages. */
+  /** The shard's name in errors and logs. */
   name = 'a shard without slots';
   slotCount = 0;
-  /** Counts the changes of the map in which it has lost slots. */
+  /** Counts the map changes in which this shard has lost slots. */
   lossCount = 0;
-  /** Its epoch and slots. The text changes when a slot leaves and comes back. */
+  /** The shard's epoch and slots as text, which changes even when a slot leaves and comes back. */
   claim = '';
-  /** The slots that its master gets key by key, and the targets of those that it gives. */
+  /** The slots that the shard's master is importing key by key, and the targets of those that it is migrating. */
   importing: readonly number[] = [];
   migrating: ReadonlyMap<number, string> = new Map();
   laneCount = 0;
-  /** Its master was full or ran a slow script. Until then other shards are preferred for commands without keys. */
+  /** Until this time other shards are preferred for commands without keys, because the master was full or ran a slow script. */
   avoidedUntilMs = 0;
-  /** Its master has no slots, and has failed or left. */
+  /** The shard's master has no slots, and has failed or left. */
   isRetired = false;
-  /** Its master has kept its id over a reset, and has slots in another cluster. */
+  /** The shard's master has kept its id over a reset, and has slots in another cluster. */
   hasLeft = false;
-  /** See `MasterCheck`. It is that of the last master while there is none. */
+  /** Whether the master guards scripts and scans by slot (`MasterCheck`). Without a master, the last one's value stays. */
   knowsProxies = false;
-  /** It has a master that answers. */
+  /** Whether the shard has a master that responds. */
   answers = false;
-  /** It gets commands that any shard could take: it answers, and it has its quorum unless no shard has. */
+  /** Whether the shard gets commands that any shard could serve: its master responds, and it has its quorum unless no shard has. */
   isAvailable = false;
-  /** As its last master has told; null before the first one. */
+  /** Whether the shard keeps a message backlog, according to its last master; null before the first one. */
   keepsMessages: boolean | null = null;
   isDurable = false;
-  /** When it ceased to be available. */
+  /** When the shard became unavailable. */
   lostAtMs: number;
-  /** Takes the commands that are left when the shard is gone. */
+  /** The shard that receives the remaining commands when this one is gone. */
   private heir: Shard | null = null;
   /** The last other node that was found at the master's address. */
   private strangerId = '';
@@ -62,7 +65,10 @@ export class Shard implements Route, ServerWatcher {
   private pausedAtMs: number | null = null;
   private readonly aside = new Map<WatchedServer, Timer>();
 
-  /** @param number names the shard in the ids of connections @param onNews its master has answered or is lost */
+  /**
+   * @param number identifies the shard in connection ids
+   * @param onChange called when the shard's master has responded or is lost
+   */
   constructor(
     private readonly context: ProxyContext,
     readonly number: number,
@@ -87,7 +93,7 @@ export class Shard implements Route, ServerWatcher {
     return this.hasMaster && !this.server.isSilent && this.check.hasQuorum;
   }
 
-  /** Each member of a cluster has a proxy, and many of those have no clients. */
+  /** Whether polling can slow down. Each member of a cluster has a proxy, and many of those have no clients. */
   get isResting(): boolean {
     return this.isAvailable && this.context.counters.clients === 0;
   }
@@ -101,7 +107,7 @@ export class Shard implements Route, ServerWatcher {
     return (this.heir ?? this).masterId;
   }
 
-  /** The proxy has just learned of the shard, and its master has had no time to answer. */
+  /** Whether the proxy has just learned of the shard, and its master has had no time to respond. */
   get isNew(): boolean {
     return (
       this.lastUsed === null && this.context.platform.clock.monotonicMs() - this.lostAtMs < FIRST_ANSWER_MS
@@ -110,7 +116,7 @@ export class Shard implements Route, ServerWatcher {
 
   choose(): WatchedServer | null {
     const { usable, answers } = this.heir ?? this;
-    // Another node may have taken the address of a silent one. Only Vedette checks the id on each link.
+    // Another node may have taken a silent master's address, and only Vedette verifies the id on each link.
     return answers || usable?.isVedette === true ? usable : null;
   }
 
@@ -163,8 +169,8 @@ export class Shard implements Route, ServerWatcher {
   }
 
   /**
-   * Takes over the state of its server. Returns true if clients must look at their lanes.
-   * @param heir another shard that has a master
+   * Updates the shard from the state of its server. Returns true if clients must check their lanes.
+   * @param fallback another shard that has a master
    * @param isQuorumAnywhere whether any shard with slots has its quorum
    */
   review(heir: Shard | null, isQuorumAnywhere: boolean): boolean {

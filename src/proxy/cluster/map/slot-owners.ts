@@ -9,7 +9,7 @@ const BLOCK_SLOTS = 1 << BLOCK_BITS;
 
 export class SlotOwners<Owner> {
   private readonly bySlot = new Array<Owner | null>(SLOT_COUNT).fill(null);
-  /** Null unless one owner has the whole block. */
+  /** The owner of each block of slots; null unless one owner has the entire block. */
   private readonly byBlock = new Array<Owner | null>(SLOT_COUNT / BLOCK_SLOTS).fill(null);
 
   of(slot: number): Owner | null {
@@ -21,7 +21,7 @@ export class SlotOwners<Owner> {
     return this.bySlot.find((owner) => owner !== null && fits(owner)) ?? null;
   }
 
-  /** @param onTaken called with the former owner of each slot that changes hands */
+  /** @param onReassigned called with the former owner of each slot that gets a new one */
   assign(first: number, last: number, owner: Owner, onTaken: (former: Owner | null) => void): void {
     const { bySlot, byBlock } = this;
     for (let block = first >> BLOCK_BITS; block <= last >> BLOCK_BITS; block++) {

@@ -1,4 +1,4 @@
-/** The messages that one shard has for one subscriber. A feed outlives its lanes, because its place must not be lost. */
+/** The stream of messages from one shard to one subscriber. A feed outlives its lanes, because its position must not be lost. */
 import type { BytesSet } from '../../../base/resp/bytes-map.js';
 import { PROXY_PING } from '../../../base/resp/observers.js';
 import { Kind } from '../../commands/kinds.js';
@@ -10,13 +10,13 @@ import { commandOf } from '../order/part.js';
 
 export type Subscriptions = ConnectionState['subscriptions'];
 
-/** A point in a feed. When it is reached, the messages that its shard has confirmed before it was set have arrived. */
+/** A point in a feed. Once it is reached, all messages that the shard had confirmed before it was set have arrived. */
 export interface Checkpoint {
   readonly feed: Feed;
   readonly lane: Lane;
-  /** It is reached when the lane has the replies to so many commands. */
+  /** The checkpoint is reached when the lane has this many replies. */
   readonly count: number;
-  /** It is also reached when the server confirms this number. */
+  /** The checkpoint is also reached when the server confirms this number. */
   readonly number: number;
 }
 
@@ -24,19 +24,19 @@ const FAMILIES = ['subscribe', 'psubscribe', 'ssubscribe'] as const;
 const PING = commandOf(['PING', PROXY_PING], Kind.Read);
 
 export class Feed {
-  /** The shard's count of losses that the order of messages has taken into account. */
+  /** The shard's `lossCount` that the message order has already accounted for. */
   lossCount: number;
-  /** The shard has been away for so long that nobody waits for it. */
+  /** The shard has been unavailable for so long that messages no longer wait for it. */
   isLeft = false;
-  /** After the shard's last loss of slots or publishers. */
+  /** The checkpoint after the shard's last loss of slots or publishers. */
   afterLoss: Checkpoint | null = null;
   /** The client has got the confirmation of a subscription that this shard may not have had in time. */
   isLate = false;
-  /** After the last change of the subscriptions. */
+  /** The checkpoint after the last change of the subscriptions. */
   latest: Checkpoint;
-  /** The first one of the present lane. It stands for those of earlier lanes. */
+  /** The first checkpoint of the current lane. It replaces those of earlier lanes. */
   private first: Checkpoint;
-  /** Later messages of other shards have been passed on although these were not reached. It has the last one of each lane. */
+  /** For each lane, its last checkpoint that was not reached before later messages of other shards were delivered. */
   private readonly overtaken = new Map<Lane, Checkpoint>();
   /** The last SESSION CHECKPOINT, unless it has failed. */
   private asked: { readonly link: ServerLink; readonly number: number } | null = null;
@@ -67,7 +67,7 @@ export class Feed {
     return false;
   }
 
-  /** A message that follows this checkpoint is passed on. */
+  /** Records that a message which follows this checkpoint was delivered before the checkpoint was reached. */
   overtake(checkpoint: Checkpoint): void {
     if (!this.hasReached(checkpoint) && !this.isOvertakenAt(checkpoint))
       this.overtaken.set(checkpoint.lane, checkpoint);
@@ -77,7 +77,7 @@ export class Feed {
     return (this.overtaken.get(lane)?.number ?? -1) >= number;
   }
 
-  /** The next lane resumes with the subscriptions for which the place was counted. */
+  /** Moves the feed to a new lane, which resumes with the subscriptions that the position refers to. */
   continueOn(lane: Lane): void {
     const { place, subscriptions } = this.lane.state;
     lane.state.place = place;
@@ -87,7 +87,7 @@ export class Feed {
     this.first = this.latest = this.alignSubscriptions();
   }
 
-  /** Sends SUBSCRIBE or one of its relatives. */
+  /** Sends a command that subscribes or unsubscribes. */
   change(args: readonly string[]): void {
     if (!this.lane.isClosed) this.lane.sendCommand(null, commandOf(args, Kind.Subscription));
     this.latest = this.pointAtEnd();
@@ -95,7 +95,7 @@ export class Feed {
 
   checkpoint(): Checkpoint {
     const { lane } = this;
-    // Any command that is still to be sent will do.
+    // A checkpoint needs a later reply, and any unsent command provides one.
     if (!lane.isClosed && !lane.hasUnsentCommands) lane.sendCommand(null, PING);
     return this.pointAtEnd();
   }
@@ -109,7 +109,10 @@ export class Feed {
     );
   }
 
-  /** A PING waits behind a blocked command, but messages do not. So the proxy's own connection asks for a notice among them. */
+  /**
+   * A PING waits behind a blocked command, but messages do not. So the control connection requests a checkpoint notice in the message
+   * stream.
+   */
   bypassBlockedCommand(mark: string): void {
     const { lane, asked } = this;
     const { place } = lane.state;
@@ -119,7 +122,7 @@ export class Feed {
     if (link === undefined || (asked?.link === link && asked.number === number)) return;
     this.asked = { link, number };
     link.server.ask(['SESSION', 'CHECKPOINT', String(link.clientId), mark, String(number)], (reply) => {
-      // The client's next tick asks again.
+      // The client's next tick retries.
       if (reply !== 'OK') this.asked = null;
     });
   }

@@ -1,6 +1,7 @@
 /**
- * A subscriber of a durable cluster. It has all its subscriptions at every master, and gets from each the messages that were published
- * there. So each message is kept by one shard, and a failover is that of a group. A slot that moves changes no subscription.
+ * The feeds of one subscriber of a durable cluster. The subscriber has all its subscriptions at every master, and gets from each the
+ * messages that were published there. So each message is in the backlog of one shard, a failover works as in a single group, and a slot
+ * move changes no subscription.
  */
 import { keyOfEvent } from '../../../base/resp/event-channels.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
@@ -26,7 +27,7 @@ export class Feeds {
   private readonly order: MessageOrder;
   private change: Change | null = null;
   private needsReview = false;
-  /** A shard that is away for long must not keep the others from the client. */
+  /** Whether messages still wait for a feed. A shard that is down for long must not hold up the others. */
   private readonly isWorthWaiting = (feed: Feed): boolean => {
     const { shard } = feed;
     return (
@@ -62,7 +63,7 @@ export class Feeds {
   review(): void {
     this.needsReview = true;
     for (const feed of this.feeds.values()) {
-      // Publishers leave a shard that is away for long, as they leave one that has lost their slot.
+      // Publishers leave a shard that is down for long, as they leave one that has lost their slot.
       const isLeft = !this.isWorthWaiting(feed);
       if (feed.lossCount !== feed.shard.lossCount || (isLeft && !feed.isLeft && feed.shard.slotCount > 0))
         this.order.waitFor((feed.afterLoss = feed.checkpoint()));
@@ -71,7 +72,7 @@ export class Feeds {
     }
   }
 
-  /** Called before the client's commands leave. */
+  /** Called before the client's commands are sent. */
   advance(): void {
     if (this.needsReview) this.reviewFeeds();
     if (this.routing.isClosed) return;
@@ -91,7 +92,7 @@ export class Feeds {
     if (!this.routing.isClosed) change.then();
   }
 
-  /** Takes a message that its shard has kept. */
+  /** Handles a message from a shard's backlog. */
   onMessage(lane: Lane, message: Buffer): void {
     const { routing, order } = this;
     const feed = this.feeds.get(lane.shard);
@@ -112,10 +113,10 @@ export class Feeds {
     });
   }
 
-  /** The client has no subscriptions any more. */
+  /** Called when the client has no subscriptions left. */
   clear(): void {
     this.order.advance(() => false);
-    // Such a lane would ask for messages that nobody wants.
+    // A lane that resumed its feed would request messages that nobody wants.
     for (const feed of this.feeds.values())
       if (!feed.hasReached(feed.latest)) this.routing.lanes.close(feed.lane);
     this.feeds.clear();

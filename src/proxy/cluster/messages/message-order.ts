@@ -12,17 +12,17 @@ import { Fifo } from '../order/fifo.js';
 import type { ReplyOrder } from '../order/reply-order.js';
 import type { Checkpoint, Feed } from './feed.js';
 
-/** The messages of one subject have an order. It is the slot of a shard channel, the key of an event, or null for all others. */
+/** What messages are ordered by: the slot of a shard channel, the key of a keyspace event, or null for all other messages. */
 export type Subject = number | string | null;
 
-/** The place of a message among those of other feeds. */
+/** The position of a message among those of other feeds. */
 interface Position {
   readonly subject: Subject;
   readonly rank: Rank;
   readonly checkpoints: readonly Checkpoint[];
 }
 
-/** Of a message without a slot. Its rank comes from the losses. */
+/** The position of a message without a slot. Its rank is derived from the shards' losses. */
 const ORDINARY: Position = { subject: null, rank: { low: 0, high: 0 }, checkpoints: [] };
 
 interface HeldMessage extends Position {
@@ -56,7 +56,7 @@ export class MessageOrder {
     return false;
   }
 
-  /** The further messages of other feeds follow this checkpoint. */
+  /** Makes further messages of other feeds wait for this checkpoint. */
   waitFor(checkpoint: Checkpoint): void {
     this.losses.push({ rank: this.lossCount++, checkpoint });
   }
@@ -100,7 +100,8 @@ export class MessageOrder {
       const ready = [...queues].filter(([, { messages }]) => !messages.at(0).checkpoints.some(isAwaited));
       let next = ready.find(([, queue]) => !this.mayFollowOther(queue));
       if (next === undefined && ready.length < queues.size) break;
-      // The queues wait for each other. The rank of an ordinary message only says that its publisher may have changed the shard.
+      // The queues wait for each other. Break the tie with an ordinary message, whose rank only says that its publisher may have changed
+      // shards.
       next ??= ready.find(([, { messages }]) => messages.at(0).subject === null);
       if (next === undefined) return ready[0][0];
       this.passFirst(next[0], next[1]);

@@ -1,10 +1,10 @@
 /**
  * Sends a client's parts to its lanes, so that they run in order within each slot.
  *
- * Parts leave in order. After a redirection, and after a change of the map, nothing leaves until all parts in flight have their
- * replies. The redirected parts then go first. A client loses nothing by this wait, because its replies come in order anyway.
+ * Parts are sent in order. After a redirection or a change of the map, nothing is sent until all parts in flight have their replies, and
+ * the redirected parts then go first. This wait costs the client nothing, because its replies come in order anyway.
  *
- * A part with ASKING travels alone.
+ * A part with ASKING is sent alone.
  */
 import type { Timer } from '../../../base/platform/platform.js';
 import { encodeCommand } from '../../../base/resp/command-writer.js';
@@ -25,12 +25,12 @@ import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, type Part } from './part.
 import { expiredReply, type Redirection } from './redirections.js';
 import type { ReplyOrder } from './reply-order.js';
 
-/** The attempts that follow a redirection at once, and the longest delay of the others. */
+/** How many attempts follow a redirection immediately, and the maximum delay before later ones. */
 const QUICK_ATTEMPTS = 3;
 export const LONGEST_DELAY_MS = 50;
 const LEAST_BLOCKED_MS = 500;
 const AVOIDED_MS = 1000;
-/** It applies to the next command, as CLIENT CACHING does, so the proxy puts nothing between them. */
+/** ASKING applies to the next command, as CLIENT CACHING does, so it has the same kind and the proxy puts nothing between them. */
 const ASKING = commandOf(['ASKING'], Kind.Caching);
 
 export class Dispatcher {
@@ -38,13 +38,15 @@ export class Dispatcher {
   private redirected: Part[] = [];
   private inFlight = 0;
   private sequence = 0;
-  /** A redirection makes all later parts in flight useless. So only one follows it, and each reply permits one more. */
+  /**
+   * How many parts may be in flight. A redirection wastes all later ones, so it shrinks the window to one, and each reply grows it by one.
+   */
   private window: number;
-  /** The company of the parts in flight, the version of the map that has routed them, and the shard of messages among them. */
+  /** The concurrency class of the parts in flight, the map version that routed them, and the message shard that they used. */
   private company = Company.None;
   private version = 0;
   private messageShard: Shard | null = null;
-  /** The redirections in a row, and when the first came or the wait for a shard began. */
+  /** The number of consecutive redirections, and when the first came or the wait for a shard began. */
   private attempts = 0;
   private troubleSinceMs: number | null = null;
   private mustOpenFences = false;
@@ -53,7 +55,10 @@ export class Dispatcher {
   private sentAtMs = 0;
   private rest: Timer | null = null;
 
-  /** @param spread chooses among the shards when any will do @param advance called after a wait */
+  /**
+   * @param spread chooses among the shards when any will do
+   * @param advance called after a wait
+   */
   constructor(
     private readonly context: ProxyContext,
     private readonly map: ShardMap,
@@ -66,7 +71,7 @@ export class Dispatcher {
     this.window = context.knobs.proxyClusterWindow;
   }
 
-  /** Whether a further part could leave at once. */
+  /** Whether another part could be sent immediately. */
   get isFlowing(): boolean {
     return this.waiting.length === 0 && this.redirected.length === 0;
   }
@@ -89,7 +94,7 @@ export class Dispatcher {
     );
   }
 
-  /** The part leaves in {@link pump}. */
+  /** Queues a part, which {@link pump} sends. */
   submit(part: Part): void {
     part.sequence = this.sequence++;
     this.waiting.push(part);
@@ -104,7 +109,7 @@ export class Dispatcher {
     while (waiting.length > 0 && this.rest === null && this.trySend(waiting.at(0))) waiting.shift();
   }
 
-  /** A part has its replies. */
+  /** Called when a part has received its replies. */
   onAnswered(): void {
     this.inFlight--;
     if (this.window < this.context.knobs.proxyClusterWindow) this.window++;
@@ -140,7 +145,7 @@ export class Dispatcher {
     this.mustRest ||= !knowsWay || isRepeated;
   }
 
-  /** The map has changed. A lane to a failed shard is given up if no part has to wait for that shard. */
+  /** Called when the map has changed. Closes lanes to failed shards if no part has to wait for them. */
   review(): void {
     this.rest?.cancel();
     this.rest = null;
@@ -159,14 +164,14 @@ export class Dispatcher {
     }
   }
 
-  /** Returns false if a part of the lane needs its shard. */
+  /** Moves away from a shard that refuses connections. Returns false if a part of the lane needs that shard. */
   leavesFullShard(lane: Lane): boolean {
     const leaves = this.avoid(lane.shard) && lane.partsInFlight.every(fitsAnyShard);
     if (leaves) this.leave(lane);
     return leaves;
   }
 
-  /** Takes back a part that a busy shard has refused. Returns false if no other shard can take it. */
+  /** Requeues a part that a busy shard has refused. Returns false if no other shard can serve it. */
   evades(part: Part, lane: Lane): boolean {
     if (!fitsAnyShard(part) || !this.avoid(lane.shard)) return false;
     this.inFlight--;
@@ -180,7 +185,7 @@ export class Dispatcher {
     this.redirected = [];
   }
 
-  /** Returns false if all other shards are avoided too. */
+  /** Avoids a shard for a while. Returns false if all other shards are avoided too. */
   private avoid(shard: Shard): boolean {
     const { nowMs } = this;
     shard.avoidedUntilMs = nowMs + AVOIDED_MS;
@@ -216,7 +221,7 @@ export class Dispatcher {
   /** The hot path. Returns false if the part has to wait. */
   private trySend(part: Part): boolean {
     const { map, lanes } = this;
-    // The commands after a part for an importing node would go to the owner, which does not know that this one was refused.
+    // A part for an importing node is sent alone, because later commands would go to the owner, which would not know if it was refused.
     const company = part.importer === null ? part.company : Company.None;
     if (this.inFlight === 0) {
       this.begin(company);
@@ -266,7 +271,7 @@ export class Dispatcher {
     return lane?.shard ?? available.at(this.spread % Math.max(1, available.length)) ?? null;
   }
 
-  /** Returns false if the part calls a script that an earlier part may be bringing. */
+  /** Writes a part to a lane. Returns false if it calls a script that an earlier part may still be loading. */
   private write(part: Part, lane: Lane): boolean {
     const { queue } = this;
     const { errand, number } = part;
@@ -312,7 +317,7 @@ export class Dispatcher {
     return command;
   }
 
-  /** Returns true if the part has waited too long, and has its error. */
+  /** Returns true if the part has waited too long, and has been failed with an error. */
   private waitForShard(part: Part): boolean {
     const { map } = this;
     if (!this.hasExpired()) {
@@ -333,7 +338,7 @@ export class Dispatcher {
   private expire(part: Part, error: Buffer): void {
     this.context.counters.expiredCommands++;
     this.answer(part, error);
-    // The commands that have waited behind it fail with it. Later ones have their own time.
+    // The commands that have waited behind the expired part fail with it. Later ones get a new timeout.
     if (this.queue.sent === this.queue.tail && this.waiting.length <= 1) this.endTrouble();
   }
 

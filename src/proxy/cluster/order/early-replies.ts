@@ -16,7 +16,7 @@ export class EarlyReplies {
   private count = 0;
   private usedBytes = 0;
   private capacityBytes = 0;
-  /** Rings, indexed by the low bits of a command's number. */
+  /** Ring buffers of each reply's start and length, indexed by the low bits of its command's number. */
   private starts = NO_PLACES;
   private lengths = NO_PLACES;
   private mask = -1;
@@ -84,7 +84,7 @@ export class EarlyReplies {
   /** Copies the waiting replies to a new buffer. The old one stays as it is, because the client's output may refer to it. */
   private makeRoom(addedBytes: number): void {
     const { buffer, starts, lengths } = this;
-    // The room grows with the rings too, so that the walk over them is rare.
+    // The buffer also grows with the rings, so that the walk over them is rare.
     this.use(
       allocateBytes(Math.max(FIRST_CAPACITY_BYTES, 2 * (this.sizeBytes + starts.length)) + addedBytes),
     );

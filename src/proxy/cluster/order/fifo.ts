@@ -10,7 +10,7 @@ export class Fifo<Item> {
     return this.end - this.start;
   }
 
-  /** The caller knows that the item is there. */
+  /** Returns the item at an index that the caller knows to be valid. */
   at(index: number): Item {
     return this.items[this.start + index] as Item;
   }

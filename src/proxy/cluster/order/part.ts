@@ -1,4 +1,4 @@
-/** The work that goes to one shard as a whole: a client's command, a piece of a split one, or a transaction. */
+/** A part is the unit of work that goes to one shard: a client's command, a piece of a split one, or a transaction. */
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import type { SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import type { Kind } from '../../commands/kinds.js';
@@ -10,9 +10,9 @@ export const ANY_SHARD = -1;
 /** The shard for publishing and subscribing. */
 export const MESSAGE_SHARD = -2;
 
-/** Only parts of the same company are in flight together. */
+/** Only parts of the same concurrency class may be in flight together. */
 export const enum Company {
-  /** Their order matters only within a slot. */
+  /** Parts whose order matters only within a slot. */
   Slots,
   Messages,
   /** The parts of one command for several shards. */
@@ -25,21 +25,21 @@ export interface PartCommand {
   readonly kind: Kind;
 }
 
-/** Commands of the proxy in the place of the client's bytes. */
+/** Commands that the proxy sends instead of the client's bytes. */
 export interface Errand {
   readonly commands: readonly PartCommand[];
-  /** If it is set, large replies lie in buffers of the pool. Their holds are added here, and the errand releases them. */
+  /** If set, large replies are kept in pooled buffers. Their holds are added here, and the subrequest releases them. */
   readonly holds?: SharedBuffer[];
   /** Gets a reply for each command, or none if the part was movable and its fixed shard has failed. */
   readonly onReplies: (replies: readonly Buffer[], lane: Lane | null) => void;
 }
 
 export class Part {
-  /** The order of the client's parts. */
+  /** The part's position among the client's parts. */
   sequence = 0;
-  /** Overrides {@link slot}. Such a part is never redirected. */
+  /** A fixed shard that overrides {@link slot}. Such a part is never redirected. */
   shard: Shard | null = null;
-  /** It does not wait for a shard that has failed, because it may run twice. */
+  /** Whether the part may safely run twice, and so need not wait for a shard that has failed. */
   isMovable = false;
   /** After ASK: the shard that gets the next attempt. */
   importer: Shard | null = null;
@@ -52,9 +52,9 @@ export class Part {
   replacement: Buffer | null = null;
 
   /**
-   * @param number the client's command that waits for it
+   * @param number the client's command that waits for this part
    * @param slot a slot, {@link ANY_SHARD} or {@link MESSAGE_SHARD}
-   * @param errand null: the client's command goes as it is, and the client gets its reply
+   * @param subrequest null: the client's command is sent unchanged, and the client gets its reply
    */
   constructor(
     readonly number: number,

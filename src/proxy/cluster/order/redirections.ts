@@ -6,12 +6,12 @@ import { errorReply, noMaster } from '../../own-replies.js';
 export interface Redirection {
   /** `fenced`: the command was only refused because of an earlier one. */
   readonly kind: 'moved' | 'ask' | 'later' | 'fenced';
-  /** The error without its mark. */
+  /** The error without the proxy's token. */
   readonly text: string;
   readonly slot: number;
-  /** Null unless it is MOVED or ASK. */
+  /** The node that MOVED or ASK names; null for other errors. */
   readonly address: HostAndPort | null;
-  /** It has the proxy's mark, so no script has made it. */
+  /** The error carries the proxy's token, so no script has forged it. */
   readonly isMarked: boolean;
 }
 
@@ -39,7 +39,7 @@ export function redirectionIn(reply: Buffer, mark: string): Redirection | null {
 
 /**
  * The error for a command that the nodes have redirected for too long.
- * @param wasAsked whether the last attempt had ASKING
+ * @param usedAsking whether the last attempt had ASKING
  */
 export function expiredReply({ kind, text }: Redirection, wasAsked: boolean, waitedMs: number): Buffer {
   const isTorn = text.startsWith('TRYAGAIN ');

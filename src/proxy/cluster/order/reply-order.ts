@@ -12,7 +12,7 @@ import { Fifo } from './fifo.js';
 const GATHER_MS = 3;
 
 interface HeldMessage {
-  /** It follows the reply to this command. */
+  /** The message is delivered after the reply to this command. */
   readonly after: number;
   readonly bytes: Buffer;
 }
@@ -29,11 +29,17 @@ export class ReplyOrder {
   private readonly early: EarlyReplies;
   private otherBytes = 0;
   private readonly messages = new Fifo<HeldMessage>();
-  /** An invalidation must not pass the reply that it invalidates, nor a message the confirmation of its channel. */
+  /**
+   * Messages wait for the reply to this command. An invalidation must not overtake the reply that it invalidates, nor a message the
+   * confirmation of its channel.
+   */
   private lastPromised = -1;
   /** The replies to the commands before this number are written together. */
   private pipelineEnd = 0;
-  /** It runs on when its pipeline is answered, because a timer for each pipeline would cost as much as several commands. */
+  /**
+   * The timer for gathering replies. It is not cancelled when its pipeline is answered, because a timer for each pipeline would cost as
+   * much as several commands.
+   */
   private gathering: Timer | null = null;
   private timedEnd = 0;
   private readonly endGathering = (): void => {
@@ -60,7 +66,7 @@ export class ReplyOrder {
   reply(number: number, bytes: Buffer, start = 0, end = bytes.length): void {
     const { queue, early } = this;
     if (number !== queue.head) {
-      // A second reply would stay in the ring, and go to a later command.
+      // A second reply would stay in the ring, and be given to a later command.
       if (number < queue.head || early.has(number, queue.head))
         return this.client.onMismatch('A command has two replies.');
       early.add(number, queue.head, bytes, start, end);
@@ -85,7 +91,10 @@ export class ReplyOrder {
     this.lastPromised = Math.max(this.lastPromised, number);
   }
 
-  /** All commands in the queue have arrived together. One server would answer them with one write, which costs more than routing them. */
+  /**
+   * Marks the queued commands as one pipeline, whose replies are written together as one server would. A write costs more than routing
+   * them.
+   */
   notePipeline(): void {
     this.pipelineEnd = this.queue.tail;
   }

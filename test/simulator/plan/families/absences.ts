@@ -1,4 +1,4 @@
-/** A replica is away for longer than the backlog in memory reaches. Meanwhile logs are rewritten, and the master may restart. */
+/** A replica is absent for longer than the in-memory backlog covers. Meanwhile AOFs are rewritten, and the master may restart. */
 import { MASTER, type Fault } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';

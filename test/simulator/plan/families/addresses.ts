@@ -50,7 +50,7 @@ export const renumberings: Family = {
   },
 };
 
-/** In a cluster that is in order, the active master comes back empty and with a new id. */
+/** In a healthy cluster, the active master comes back empty and with a new id. */
 export const newIdentities: Family = {
   name: 'new-identities',
   share: 0.15,

@@ -13,13 +13,13 @@ import { serversOf, withFaults, type Family } from './family.js';
 const AIMS = ['any time', 'checkpoint', 'rewrite', 'full resynchronization', 'rewind'] as const;
 type Aim = (typeof AIMS)[number] | 'slot move' | LogStep;
 
-/** The share of the plans in which nothing else goes wrong, so that the rules demand most. */
+/** The share of the plans without other faults, in which the rules are strictest. */
 export const ALONE_SHARE = 0.6;
 export const FREQUENT_REWRITES = ['auto-aof-rewrite-min-size 4kb', 'auto-aof-rewrite-percentage 50'];
 /** The time for the provoked step to happen. */
 const STEP_MS = 2000;
 
-/** The servers return together, or a minority stays away for good. */
+/** After the blackout the servers return together, or a minority stays down permanently. */
 export const servedBlackouts: Family<ServedPlan> = {
   name: 'blackouts',
   share: 0.25,
@@ -54,7 +54,7 @@ export const servedBlackouts: Family<ServedPlan> = {
     const forMs = between(random, 20, 500);
     const faults: Fault[] = [...causes, { ...common, targets: returning, forMs }];
     if (absent.length > 0) faults.push({ ...common, targets: absent, forMs: FOR_GOOD });
-    // The second one hits the servers while they complete their logs.
+    // A second blackout hits the servers while they complete their AOFs.
     if (random.chance(0.3))
       faults.push({ ...common, ...drawAim(random, plan, 'start'), targets: returning, forMs });
     const directives = [...(topology.directives ?? []), ...(aim === 'rewrite' ? FREQUENT_REWRITES : [])];

@@ -1,4 +1,4 @@
-/** Members with `down-when-refused`, masters that are back at once or die in turn, and firewalls that forge the evidence. */
+/** Members with `down-when-refused`, masters that restart immediately or die in turn, and firewalls that make a live master look dead. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import {
   ACTIVE_MASTER,

@@ -1,4 +1,4 @@
-/** Disks that fail in durable groups: as a whole, or for the file of the group alone. */
+/** Disks that fail in durable groups: entirely, or only for the group's state file. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { ACTIVE_MASTER, GROUP_FILE, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';

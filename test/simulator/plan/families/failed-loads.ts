@@ -1,4 +1,4 @@
-/** A replica loses its dataset in a full synchronisation, and often the master dies meanwhile. */
+/** A replica loses its dataset in a full resynchronization, and often the master dies meanwhile. */
 import { MASTER, type Fault } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';

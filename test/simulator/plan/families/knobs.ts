@@ -74,7 +74,7 @@ export const knobs = {
       if (own.chance(name === RARE_KNOB ? share / 5 : share))
         shrunk[name] = betweenOnLogScale(own, least, most);
     }
-    // The proxy's limits have no effect below this one.
+    // The proxy's other limits have no effect below `proxyGuaranteedBytes`.
     if ('proxyClientBytes' in shrunk || 'proxyTotalBytes' in shrunk)
       shrunk.proxyGuaranteedBytes ??= RANGES.proxyGuaranteedBytes[0];
     return { ...plan, knobs: shrunk };

@@ -77,7 +77,7 @@ export const reusedAddresses: Family = {
   },
 };
 
-/** Extends the time of faults, so that none of these is cut short. */
+/** Extends the plan's fault phase, so that none of these faults is cut short. */
 function withWholeFaults(plan: Plan, faults: readonly Fault[]): Plan {
   const chaosMs = maxOf(
     faults.map(({ atMs, forMs }) => atMs + forMs),

@@ -1,4 +1,4 @@
-/** Members that know each other by host names, and name servers that are slow or fail. */
+/** Members that know each other by host names, and DNS servers that are slow or fail. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { ACTIVE_MASTER, type Fault } from '../../faults/fault.js';
 import { between, oneOf, someOf } from '../draw.js';

@@ -1,4 +1,4 @@
-/** Cuts that leave most links whole, among the other faults and as trials. */
+/** Partitions that leave most links intact, among the other faults and as trials. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import {
   ACTIVE_MASTER,

@@ -9,7 +9,7 @@ import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
 export const proxy: Family = {
   name: 'proxy',
-  // Its clients make a run several times slower.
+  // The proxy's clients make a run several times slower.
   share: 0.2,
   add(plan, random) {
     if (plan.kind === 'replication') return plan;

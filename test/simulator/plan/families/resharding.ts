@@ -1,4 +1,4 @@
-/** Slots move between two shards, key by key or whole. One end of a move fails, or both, and the operator runs `fix`. */
+/** Slots move between two shards, key by key or atomically. One end of a move fails, or both, and the operator runs `fix`. */
 import { pushAll } from '../../../../src/base/platform/arrays.js';
 import { keySlot, SLOT_COUNT } from '../../../../src/base/resp/key-slot.js';
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';

@@ -1,4 +1,4 @@
-/** A durable master is replaced while it has unconfirmed writes. While it goes back in its log, it fails, or its successor does. */
+/** A durable master is replaced while it has unconfirmed writes. During its rewind, it fails, or its successor does. */
 import { ACTIVE_MASTER, DECIDERS, REPLICAS, REWINDING, type FaultDetail } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
 import { drawTimes, withFaults, type Family } from './family.js';

@@ -6,7 +6,7 @@ import type { ServedPlan } from '../plan.js';
 import { groupMachinesOf } from '../server-names.js';
 import { withFaults, type Family } from './family.js';
 
-/** The share of the plans in which nothing else goes wrong, so that the table demands most. */
+/** The share of the plans without other faults, in which serve/majority-table.ts is strictest. */
 const ALONE_SHARE = 0.7;
 
 export const sequences: Family<ServedPlan> = {

@@ -15,7 +15,7 @@ import { drawTimes, withFaults, type Family } from './family.js';
 import { knobs } from './knobs.js';
 import { drawEnding, sequences } from './sequences.js';
 
-/** A minority fails for good, at any moment. */
+/** A minority fails permanently, at any time. */
 const lastingFaults: Family<ServedPlan> = {
   name: 'lasting-faults',
   share: 0.6,
@@ -223,7 +223,7 @@ const mistakes: Family<ServedPlan> = {
   name: 'mistakes',
   share: 0.1,
   add(plan, random) {
-    // In the other shapes one member's mistake takes the only spare copy, or another kind of list.
+    // In the other shapes one member's mistake removes the only spare replica, or needs another kind of member list.
     if (plan.topology.shape !== 'three' && plan.topology.shape !== 'five') return plan;
     const name = oneOf(random, Object.keys(MISTAKES) as MistakeName[]);
     return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }, ...(plan.trials ?? [])] };
@@ -238,7 +238,7 @@ const carelessClients: Family<ServedPlan> = {
   name: 'careless-clients',
   share: 0.1,
   add(plan, random) {
-    // A lost master leaves the other shapes without a spare copy, and these clients know only groups.
+    // In the other shapes a lost master leaves no spare replica, and these clients do not support clusters.
     if (plan.topology.shape !== 'three' && plan.topology.shape !== 'five') return plan;
     const name = oneOf(random, Object.keys(CLIENT_MISTAKES) as ClientMistakeName[]);
     return { ...plan, trials: [{ kind: 'procedure', name, atMs: 0, forMs: 0 }, ...(plan.trials ?? [])] };
@@ -325,7 +325,7 @@ export const SERVED_FAMILIES: readonly Family<ServedPlan>[] = [
   knobs,
 ];
 
-/** Those that also apply with `--shards`. */
+/** The families that also apply with `--shards`. */
 export const MACHINE_FAMILIES: readonly Family<ServedPlan>[] = [
   defaultTimes,
   sequences,

@@ -6,7 +6,7 @@ import type { Plan } from '../plan.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
 const YES_OR_NO = ['yes', 'no'];
-/** Names with their possible values. The log is in the list several times, because its switch does the most. */
+/** Setting names with their possible values. `appendonly` is listed several times, because changing it has the most effects. */
 const SETTINGS: readonly (readonly [string, readonly string[]])[] = [
   ['appendonly', YES_OR_NO],
   ['appendonly', YES_OR_NO],

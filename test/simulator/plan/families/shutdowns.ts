@@ -1,4 +1,4 @@
-/** Orderly stops of members: at any moment, and while a server saves, rewrites its log or synchronises. */
+/** Graceful shutdowns of members: at any time, and while a server saves, rewrites its AOF or synchronizes. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { MASTER, SNAPSHOTTING, SYNCHRONISING, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { between, oneOf } from '../draw.js';
@@ -39,7 +39,7 @@ export const shutdowns: Family = {
   },
 };
 
-/** Masters are told to hand over before they stop. Without sentinels the operator would have to redirect the other replicas. */
+/** Masters are told to switch over before they stop. Without sentinels the operator would have to redirect the other replicas. */
 export const handOvers: Family = {
   name: 'hand-overs',
   share: 0.2,

@@ -12,7 +12,7 @@ import { parseServerRole, type ListChange, type OperatorStep, type Selection } f
 
 /** After this time the operator turns to the next step, although the last one has not ended. */
 const STEP_TIMEOUT_MS = 10_000;
-/** The same for the steps that are still running when the plan ends. Their commands are then interrupted. */
+/** The timeout for the steps that are still running when the plan ends. Their commands are then interrupted. */
 const FINAL_TIMEOUT_MS = 1500;
 
 type MemberLists = Pick<MemberRoster, 'members' | 'witnesses'>;

@@ -6,7 +6,7 @@ import type { SlotProbes } from '../shards/slot-probes.js';
 import type { MachineSteps } from './machine-steps.js';
 import type { OperatedGroup } from './operated-group.js';
 
-/** What the parts of the operator share. */
+/** The state that the operator's modules share. */
 export interface OperatorContext {
   readonly scene: Scene;
   readonly group: OperatedGroup;

@@ -10,7 +10,7 @@ import { isInRanges, lostRangesIn } from './accepted-losses.js';
 import type { OperatorContext } from './context.js';
 
 const RULE = 'documented-recovery';
-/** For the whole recovery, and for the time after its last successful step. */
+/** The time limits for the entire recovery, and for the time after its last successful step. */
 const TOTAL_LIMIT_MS = 120_000;
 const STALL_LIMIT_MS = 25_000;
 const STATUS_INTERVAL_MS = 2000;
@@ -27,7 +27,10 @@ export class DocumentedRecovery {
   /** The old writes that the latest backup has. Null without a backup. */
   private backedUp: readonly Write[] | null = null;
   private unfinishedRestore: readonly string[] | null = null;
-  /** It may have changed nothing, and would then be refused, so it is repeated only if the status names it. */
+  /**
+   * The arguments of an interrupted restore. It may have changed nothing and would then be refused, so it is repeated only if the status
+   * recommends it.
+   */
   private interruptedRestore: readonly string[] | null = null;
 
   /** @param findServerProblem tells whether the members are ready, and their servers agree */

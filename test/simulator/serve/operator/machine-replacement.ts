@@ -1,4 +1,7 @@
-/** `replacement-serves`: a healthy group loses a machine, and takes writes to all slots during each step of "Replace a machine" (docs/operating.md). */
+/**
+ * `replacement-serves`: a healthy group loses a machine, and accepts writes to all slots during each step of "Replace a machine"
+ * (docs/operating.md).
+ */
 import { oneOf } from '../../plan/draw.js';
 import type { OperatorContext } from './context.js';
 

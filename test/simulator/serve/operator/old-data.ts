@@ -12,7 +12,10 @@ const KEYS_PER_TAG = 4;
 const ELEMENT_BYTES = 64 * 1024;
 const LIMIT_MS = 20_000;
 
-/** Lets time pass until all are acknowledged. @throws Error if one is refused */
+/**
+ * Advances time until all writes are acknowledged.
+ * @throws Error if a write is refused
+ */
 export function writeOldData(scene: Scene, host: string, port: number, site: PlannedSite): Write[] {
   const { virtualWorld } = scene.world;
   const process = virtualWorld.createProcess('loader');

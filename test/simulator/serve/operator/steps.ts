@@ -1,4 +1,4 @@
-/** The steps of the careless operator, as data. plan/draw-operator-plan.ts draws them, and careless-operator.ts takes them. */
+/** The steps of the careless operator, as data. plan/draw-operator-plan.ts draws them, and careless-operator.ts executes them. */
 
 /** Some members from one end of the operator's list. New members are at its end. */
 export interface Selection {

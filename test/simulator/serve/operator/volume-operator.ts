@@ -166,7 +166,7 @@ class VolumeOperator {
     },
   };
 
-  /** The operator withholds every consent meanwhile. */
+  /** Boots with empty volumes, while the operator withholds every consent. */
   private bootEmpty(): void {
     const { world, checker, plan } = this;
     const { label } = world.machine(MEMBERS[0]).member!.report.identity!;

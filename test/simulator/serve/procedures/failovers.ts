@@ -1,4 +1,4 @@
-/** Failovers with a second trouble at a moment that drawn faults seldom hit. */
+/** Failovers with a second fault at a time that random faults seldom hit. */
 import { ClientConnection } from '../../../../src/client/connection.js';
 import { CLIENT_PORT } from '../../../../src/member/model/member-list.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
@@ -14,7 +14,7 @@ const HANG_MS = 3500;
 const LONG_HANG_MS = 18_000;
 const LAST_SHARD_KEY = '{a}';
 
-/** `lasting-changes`: a server whose member hangs takes writes as the master, and then has the change that it has missed. */
+/** `lasting-changes`: a server whose member hangs accepts writes as the master, and then has the change that it has missed. */
 export function failOverToHungMember(steps: Steps): boolean {
   const { world, roster, scene } = steps;
   const [master] = world.masters;

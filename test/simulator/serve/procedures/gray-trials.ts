@@ -1,4 +1,4 @@
-/** A healthy group, or the first shard of a cluster, gets a half-broken link or clock (gray-faults.ts). */
+/** A healthy group, or the first shard of a cluster, gets a degraded link or a wrong clock (gray-faults.ts). */
 import { ClientConnection } from '../../../../src/client/connection.js';
 import type { Reply } from '../../../../src/client/reply.js';
 import { isDoubtful } from '../../../../src/member/decisions/links.js';
@@ -20,7 +20,7 @@ const LARGE_READ_INTERVAL_MS = 50;
 const DETOUR_LIMIT_MS = 2000;
 const CLOCK_ERROR_MS = 600_000;
 const LOCK_MS = 300_000;
-/** The members have compared their clocks, or written their notes, after this time. */
+/** The members have compared their clocks, or reported their conditions, after this time. */
 const SETTLING_MS = 8000;
 
 export function applyGrayFault(steps: Steps, name: GrayTrial): boolean {
@@ -277,7 +277,7 @@ class Trial {
     return key;
   }
 
-  /** `names-cause`: a member has a note for `vedette status`. */
+  /** `names-cause`: a member reports a condition to `vedette status`. */
   private expectNote(): void {
     const { world, roster } = this.steps;
     const hasNote = (host: string): boolean =>

@@ -47,8 +47,8 @@ export function growWithoutDeadMember(steps: Steps): boolean {
 }
 
 /**
- * `majority-serves`: a member dies during one of the restarts, or just when a member that is no longer listed ends its parts.
- * A replaced machine may have been down, and return with its old list.
+ * `majority-serves`: a member dies during one of the restarts, or just when a member that is no longer listed stops its components. A
+ * replaced machine may have been down, and return with its old list.
  */
 export function failWhileListChanges(steps: Steps): boolean {
   const { world, roster, random } = steps;
@@ -85,8 +85,8 @@ export function failWhileListChanges(steps: Steps): boolean {
 }
 
 /**
- * `majority-serves`: a member dies between two restarts, or while another one begins or ceases to be the witness. It does not
- * die during the restart of a copy, because two copies may then have to wait.
+ * `majority-serves`: a member dies between two restarts, or while another one becomes or ceases to be the witness. It does not die during
+ * the restart of a data member, because two data members may then have to wait.
  */
 export function failWhileWitnessChanges(steps: Steps): boolean {
   const { world, roster, random } = steps;
@@ -106,7 +106,7 @@ export function failWhileWitnessChanges(steps: Steps): boolean {
   return servesWithout(steps, [killOneOf(steps, [...roster.hosts, ...leaving])], members, leaving);
 }
 
-/** `majority-serves`: the witness and a copy swap their jobs while one of them is dead. It returns when the other one has died. */
+/** `majority-serves`: the witness and a data member swap roles while one of them is dead. It returns when the other one has died. */
 export function swapJobsWithDeadMember(steps: Steps): boolean {
   const { world, roster, random } = steps;
   const [kept, copy] = shuffled(random, roster.members);
@@ -127,7 +127,7 @@ export function swapJobsWithDeadMember(steps: Steps): boolean {
   return servesWithout(steps, [other], roster.members);
 }
 
-/** Mostly that is the master. */
+/** Kills one of these members, usually the master. */
 function killOneOf(steps: Steps, hosts: readonly string[]): string {
   const { world, random } = steps;
   const master = hosts.find((host) => world.masters.includes(host) && !isLeaving(steps, host));

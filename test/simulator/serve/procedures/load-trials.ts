@@ -3,7 +3,7 @@ import { between, oneOf } from '../../plan/draw.js';
 import { FiniteLoad, LOAD_TAG, type FiniteLoadName } from '../finite-loads.js';
 import type { Steps } from './steps.js';
 
-/** Above the default of `--down-after`, and below that of `--busy-timeout`. */
+/** The minimum duration of a load: above the default of `--down-after`, and below that of `--busy-timeout`. */
 const SHORTEST_LOAD_MS = 5000;
 const LONGEST_LOAD_MS = 25_000;
 /** A suspicion that the load has raised would lead to an election within this time. */

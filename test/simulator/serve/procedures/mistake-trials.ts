@@ -4,7 +4,10 @@ import { CLIENT_MISTAKES, type ClientMistakeName } from '../client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../mistakes.js';
 import { MISTAKE_MS, type Steps } from './steps.js';
 
-/** `copies-apart`: a copy starts no part. `no-errors`: clients of the other members notice nothing. `names-cause`: the hurt member says why. */
+/**
+ * `copies-apart`: a copied directory starts no component. `no-errors`: clients of the other members notice nothing. `names-cause`: the
+ * affected member reports the cause.
+ */
 export function makeMistake(steps: Steps, name: MistakeName): boolean {
   const { world, random, roster, scene } = steps;
   const victim = oneOf(random, random.chance(0.5) ? world.masters : roster.members);

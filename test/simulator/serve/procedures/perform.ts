@@ -1,4 +1,4 @@
-/** Performs a procedure on a group that is in order. */
+/** Performs a procedure on a healthy group. */
 import type { Procedure } from '../../faults/fault.js';
 import { oneOf } from '../../plan/draw.js';
 import { isClientMistake } from '../client-mistakes.js';
@@ -28,7 +28,7 @@ import { starveEachMaster } from './weak-masters.js';
 /** Returns false when a rule was broken. */
 export function perform(steps: Steps, procedure: Procedure): boolean {
   const { roster, scene } = steps;
-  // A group of two stands still while one restarts, and a group with a witness has one size.
+  // A group of two is unavailable while one member restarts, and a group with a witness has a fixed size.
   if (procedure === 'other size' && roster.members.length === 2) {
     scene.emit('trial-skipped', 'a group of two copies has no other size');
     return true;

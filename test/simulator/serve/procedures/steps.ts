@@ -134,7 +134,7 @@ export class Steps {
     return client;
   }
 
-  /** As {@link client}, beside a command that may use up the busy timeout on the master and again on its replicas. */
+  /** As {@link client}, for use during a command that may use up the busy timeout on the master and again on its replicas. */
   patientClient(name: string): ServedClient {
     const { roster } = this;
     const client = this.client(name, () => roster.members);

@@ -1,4 +1,4 @@
-/** The changes of the list that give a group a witness, take it away, or happen beside it. */
+/** Changes of the member list that add a witness, remove it, or happen in a group that has one. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { oneOf } from '../../plan/draw.js';
 import type { MemberRoster } from '../member-roster.js';

@@ -23,7 +23,7 @@ const EXCUSE: Excuse = 'power failure with everysec';
 
 export class ShardedGroup extends ServedMachines {
   readonly machines: readonly WatchedMachine[];
-  /** The newest one that any member has committed. */
+  /** The newest layout that any member has committed. */
   layout: ShardedLayout | null = null;
   /** By shard: its members before their last change. */
   readonly formerMembers = new Map<number, NamedShard['members']>();
@@ -80,7 +80,7 @@ export class ShardedGroup extends ServedMachines {
     return this.unsynced.has(write) && this.losers.get(write)!.size > 1 ? EXCUSE : null;
   }
 
-  /** Whether the key's shard must take writes through the sidecar proxy. A slot in transit needs both shards. */
+  /** Whether the key's shard must accept writes through the sidecar proxy. A slot in transit needs both shards. */
   mustServe(key: string): boolean {
     const needed = this.shardsNeededFor(key);
     return needed.length > 0 && needed.every((shard) => this.findMajority(shard, [PROXY]) !== null);

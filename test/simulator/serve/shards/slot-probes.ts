@@ -12,7 +12,7 @@ interface Probe {
   readonly client: ServedClient;
   servedMs: number;
   acknowledgedCount: number;
-  /** Since when its shard has had to serve, and has not. */
+  /** Since when the probe's shard has been required to serve, without doing so. */
   owedSinceMs: number;
 }
 
@@ -32,8 +32,8 @@ export class SlotProbes {
   }
 
   /**
-   * Returns a function that describes a slot which has taken no write from now on; null: there is none.
-   * @param slots `owed` leaves out those that may wait
+   * Returns a function that describes a slot which has accepted no write from now on, or returns null.
+   * @param slots `owed` omits the slots that need not be served
    */
   watchForWrites(slots: 'all' | 'owed'): () => string | null {
     // A reply that is already on its way proves nothing.

@@ -1,9 +1,9 @@
 /**
- * Decides how to repair a slot that an interrupted move has left in state migrating or importing. The cases are those
- * of redis-cli's `fix`. Pure.
+ * Decides how to repair a slot that an interrupted move has left in state migrating or importing. The cases are those of redis-cli's `fix`.
+ * Pure.
  *
- * One rule differs. If both ends of a move have keys, redis-cli gives the slot to the one with more keys, and clients miss the
- * keys of the other one until these have been moved. Here the slot stays with the master that claims it, and the move goes on.
+ * One rule differs. If both ends of a move have keys, redis-cli gives the slot to the one with more keys, and clients miss the keys of the
+ * other one until these have been moved. Here the slot stays with the master that claims it, and the move continues.
  */
 
 export interface OpenSlotFacts<Node> {
@@ -85,7 +85,7 @@ export function classifyClaims<Node>(claims: readonly SlotClaim<Node>[]): OpenSl
   const owners = (claimants.length > 0 ? claimants : claims.filter(({ keyCount }) => keyCount > 0)).map(
     ({ node }) => node,
   );
-  // The target of a move has taken the slot, and the source has not heard of it.
+  // Handles the case that the target of a move has claimed the slot, and the source has not learned of it yet.
   const serving = claimants.filter(({ isMigrating, keyCount }) => !isMigrating || keyCount > 0);
   const candidates = claimants.length > 1 ? serving : claimants;
   const owner = candidates.length === 1 ? candidates[0]!.node : null;

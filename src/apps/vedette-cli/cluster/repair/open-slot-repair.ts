@@ -58,7 +58,7 @@ async function selectOwner(
 ): Promise<ClusterNode | null> {
   const { report } = session;
   report.info('>>> No single clear owner for the slot, selecting an owner by # of keys...');
-  // The keys of a claimant are those that clients use.
+  // Nodes that claim the slot are preferred, because clients use their keys.
   const claimants = claims.filter(({ ownsSlot }) => ownsSlot);
   const owner = withMostKeys(claimants.length > 0 ? claimants : claims);
   if (owner === null) {

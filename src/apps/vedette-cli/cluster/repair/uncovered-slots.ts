@@ -78,7 +78,7 @@ async function findHolders({ cluster }: RepairContext, slots: readonly number[])
   });
 }
 
-/** Asks even with `--cluster-yes`, because the answer can lose data. */
+/** Prompts even with `--cluster-yes`, because a yes can lose data. */
 async function confirm(
   { session }: RepairContext,
   slots: readonly UncoveredSlot[],

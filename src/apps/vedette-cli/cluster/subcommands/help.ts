@@ -1,4 +1,4 @@
-/** `help`: lists every subcommand with its words and options. */
+/** `help`: lists every subcommand with its arguments and options. */
 import { SLOT_COUNT } from '../../../../base/resp/key-slot.js';
 import type { Subcommand } from './subcommand.js';
 

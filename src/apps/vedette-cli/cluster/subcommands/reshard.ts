@@ -1,7 +1,4 @@
-/**
- * `reshard`: moves slots from some or all masters to one master. Asks for options that are missing on the command
- * line.
- */
+/** `reshard`: moves slots from some or all masters to one master. Prompts for options that are missing on the command line. */
 import { takesEscapeCodes } from '../../../../base/platform/terminal.js';
 import { waitForAgreement, waitUntilServing } from '../agreement.js';
 import { checkCluster } from '../check.js';
@@ -75,7 +72,7 @@ async function readSources(
   return sources;
 }
 
-/** @param sources the sources accepted so far, for the number in the question */
+/** @param sources the sources accepted so far, for the number in the prompt */
 async function* askForSources(
   { report, questions }: ClusterSession,
   sources: readonly ClusterNode[],

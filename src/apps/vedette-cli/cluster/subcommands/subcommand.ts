@@ -5,9 +5,9 @@ import type { ClusterSession } from '../session.js';
 
 export interface Subcommand {
   readonly name: string;
-  /** The number of words; a negative number is a minimum. */
+  /** The number of arguments; a negative number is a minimum. */
   readonly arity: number;
-  /** For `help`. */
+  /** The synopsis that `help` prints. */
   readonly synopsis: string;
   /** The options without `--cluster-`, for `help`. */
   readonly options: readonly string[];
@@ -22,7 +22,7 @@ const INVALID_ADDRESS =
   '[ERR] Invalid arguments: you need to pass either a valid address (ie. 120.0.0.1:7000) or space separated IP and ' +
   'port (ie. 120.0.0.1 7000)';
 
-/** Parses `host:port`, or host and port as two words. @throws ClusterManagerError for anything else */
+/** Parses `host:port`, or host and port as two arguments. @throws ClusterManagerError for anything else */
 export function readAddress(words: readonly string[]): NodeAddress {
   const [first = '', second] = words;
   const address = parseNodeAddress(second === undefined ? first : `${first}:${second}`);

@@ -6,7 +6,7 @@ import { listOf } from '../../../topologies/control/replica-lag.js';
 export interface CommandFact {
   /** Null for a command that is not about data. */
   readonly kind: 'write' | 'read' | null;
-  /** Its first key; null if it has none. */
+  /** The command's first key; null if it has none. */
   readonly key: string | null;
 }
 
@@ -19,7 +19,7 @@ const KEY_POSITIONS: ReadonlyMap<string, number> = new Map([
 ]);
 const UNCHANGED_AT_ZERO =
   /^(copy|del|p?expire(at)?|hdel|hsetnx|[lr]pushx|lrem|move|m?setnx|persist|pfadd|renamenx|sadd|smove|srem|unlink|xack|xdel|xtrim|zrem\w*)$/;
-/** A second run of these leaves the data as the first one did. */
+/** Running one of these commands a second time does not change the data. */
 const IDEMPOTENT =
   /^(del|flush(all|db)|geoadd|getex|hdel|hm?set(nx)?|lset|m?set(nx)?|p?expire(at)?|persist|pfadd|p?setex|sadd|setbit|setrange|srem|unlink|xack|xdel|xgroup|zadd|zrem(rangeby(score|lex))?)$/;
 const EMPTY_REPLIES = ['$-1\r\n', '*-1\r\n', '_\r\n', '*0\r\n'];
@@ -61,7 +61,7 @@ export function isIdempotent(args: readonly string[]): boolean {
   return IDEMPOTENT.test(name) && !(name === 'zadd' && args.slice(2).some((arg) => /^incr$/i.test(arg)));
 }
 
-/** A name for a report, which has no key or value. It tells one script from another. */
+/** The name of a command for a report, without keys or values. Scripts are distinguished by their digest. */
 export function nameOf(args: readonly string[], digestOf: (script: string) => string): string {
   const name = toUpperAscii(args[0]).slice(0, NAME_LENGTH);
   if (name === 'EVALSHA' || name === 'FCALL')

@@ -24,14 +24,14 @@ import type { Traffic, Write } from './traffic.js';
 export interface Endpoint {
   /** Null for a proxy in front of several shards. */
   readonly shard: number | null;
-  /** As in an outcome. */
+  /** The server's address, in the same form as in an {@link Outcome}. */
   readonly server: string;
 }
 
 /** A command, or a whole transaction. */
 interface Request extends CommandFact {
   readonly command: string;
-  /** What a repetition of it would have in common with it; empty if it does no harm to run it twice. */
+  /** The bytes by which a retry of this request is recognized; empty if running it twice is harmless. */
   readonly unrepeatable: readonly Buffer[];
 }
 
@@ -41,18 +41,18 @@ interface Pending {
   readonly shard: number | null;
   readonly sentMs: number;
   readonly write: Write | null;
-  /** In RESP3 its reply is a push. */
+  /** Whether the request is a subscription, whose reply in RESP3 is a push. */
   readonly isSubscription: boolean;
 }
 
 const SUBSCRIPTION = /^[ps]?(un)?subscribe( |$)/;
 const CONFIRMATION = /^>\d+\r\n\$\d+\r\n[ps]?(un)?subscribe\r\n/;
-/** After these a command may have no reply or several. So it is after a subscription in RESP2. */
+/** After these commands, a request may have no reply or several. The same holds after a subscription in RESP2. */
 const ENDS_PAIRING = /^(monitor|p?sync|client reply)( |$)/;
 const LOOK_UP = /^(sentinel (get-\w+-addr-by-name|masters?|primary|primaries)|cluster (slots|shards|nodes))$/;
-/** These are part of the protocol: the client repeats the command. */
+/** These errors are part of the protocol: the client retries the command. */
 const REDIRECTIONS = ['MOVED', 'ASK', 'NOSCRIPT'];
-/** Enough to find the name, the first key and the options. */
+/** The number of arguments to parse, which is enough to find the name, the first key and the options. */
 const READ_ARGUMENTS = 16;
 const READ_REPLY_BYTES = 64;
 
@@ -109,7 +109,7 @@ export class ConnectionTap implements Tap {
     for (const each of this.pending) if (each.sentMs < beforeMs) this.finish(each, outcome);
   }
 
-  /** Takes note of a command. Returns its marker if it has one. */
+  /** Records a command. Returns the marker to send after it, if it needs one. */
   private markerAfter(frame: Buffer): Buffer[] {
     const { traffic, database } = this;
     const { source } = traffic;
@@ -147,7 +147,7 @@ export class ConnectionTap implements Tap {
       this.traffic.libraries.set(text, this.library);
   }
 
-  /** A transaction is one operation, at its EXEC. */
+  /** A transaction counts as one operation, which is recorded at its EXEC. */
   private requestOf(args: readonly string[], frame: Buffer): Request {
     const { queued } = this;
     const name = toLowerAscii(args[0]);
@@ -201,7 +201,7 @@ export class ConnectionTap implements Tap {
     const { traffic } = this;
     const { server, shard } = this.endpoint;
     const error = isErrorReply(reply) ? codeOf(reply) : null;
-    // A client tries commands that a server may not know, and sentinels refuse most of them.
+    // Errors from sentinels are not counted, because a client tries commands that a server may not know, and sentinels refuse most of them.
     if (error !== null && server !== 'sentinel') traffic.countError(error);
     if (pending === undefined) return;
     const { args, write } = pending;

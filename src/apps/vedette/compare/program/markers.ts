@@ -13,10 +13,10 @@ export interface Markers {
   readonly mayBeEvicted: boolean;
 }
 
-/** The markers in the shard and the database of a write; undefined if no master could be asked for them. */
+/** Returns the markers in the shard and database of a write; undefined if no master could be queried for them. */
 export type MarkersOf = (write: Write) => Markers | undefined;
 
-/** Also deletes the keys, so that the user's check sees only the program's data. */
+/** Reads the markers from the masters, and deletes their keys so that the user's check sees only the program's data. */
 export async function takeMarkers(roles: Roles, { writes, markerKeys }: Traffic): Promise<MarkersOf> {
   const keyOf = ({ shard, database }: Write): string => `${shard} ${database}`;
   const samples = new Map(writes.filter(({ shard }) => shard !== null).map((write) => [keyOf(write), write]));
@@ -41,7 +41,7 @@ export async function takeMarkers(roles: Roles, { writes, markerKeys }: Traffic)
   return (write) => found.get(keyOf(write));
 }
 
-/** Pure. */
+/** Finds the lost and the repeated writes from their markers. Pure. */
 export function checkWrites(
   { writes, unpairedWrites }: Pick<Traffic, 'writes' | 'unpairedWrites'>,
   markersOf: MarkersOf,
@@ -49,7 +49,7 @@ export function checkWrites(
   const lostWrites: number[] = [];
   const unchecked: Partial<Record<Unchecked, number>> =
     unpairedWrites === 0 ? {} : { unpaired: unpairedWrites };
-  // An eviction takes all earlier bits, so a key has existed ever since its first bit.
+  // An eviction removes all earlier bits, so a marker key has existed without interruption since its first set bit.
   const intact = new Set<Markers>();
   const survivors = new Set<Write>();
   for (const write of writes) {

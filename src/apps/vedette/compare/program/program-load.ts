@@ -101,7 +101,7 @@ class ProgramLoad implements Load {
     startsMs.push(clock.monotonicMs() - startMs);
   }
 
-  /** The shard that has got most of its writes. */
+  /** Chooses the shard that has received most of the program's writes. */
   chooseShard(): number {
     if (this.hasEnded)
       throw this.failure('ended before the fault. It must keep writing until it gets SIGTERM');
@@ -132,7 +132,7 @@ class ProgramLoad implements Load {
       libraries: [...traffic.libraries.values()],
       errorReplies: Object.fromEntries(traffic.errorReplies),
       uncheckedWrites: sum(Object.values(checked.unchecked)),
-      // The words of a shell about the signal explain nothing.
+      // A shell's message about the signal explains nothing, so the earlier output is used.
       output: exitStatus ? output : earlierOutput,
     };
     const usesProxy = this.operations.some((each) => writtenTo(each) === PROXY);
@@ -144,7 +144,7 @@ class ProgramLoad implements Load {
     this.ports.release();
   }
 
-  /** Puts a tap on each port that the program may use. Resolves with the address that it gets for the proxy. */
+  /** Puts a tap on each port that the program may use. Resolves with the proxy address to give to the program. */
   private async tapConnections(): Promise<HostAndPort | null> {
     const { topology, masters, roles, proxy, sentinels } = this.context.subject;
     const network = topology.network!;

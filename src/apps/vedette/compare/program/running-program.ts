@@ -10,8 +10,8 @@ const ESCAPE_CODES = /\x1b\[[0-9;?]*[A-Za-z]/g;
 const STOP_LIMIT_MS = 5000;
 
 /**
- * Runs its argument. A shell that SIGTERM ended would hide the program's status, and leave it running. So both shells wait, and
- * the outer one then ends what the command has left in the background.
+ * A shell script that runs its argument. A shell killed by SIGTERM would hide the program's status and leave the program running. So both
+ * shells wait, and the outer one then kills what the command has left in the background.
  */
 const WRAPPER = `
 trap : TERM
@@ -22,9 +22,9 @@ kill -s TERM -- -$$ 2> /dev/null
 exit $status`;
 
 export class RunningProgram {
-  /** The monotonic time at which it exited or was asked to; null before. */
+  /** The monotonic time at which the program exited or was told to stop; null before. */
   endMs: number | null = null;
-  /** Null while it runs, and if it has died of the signals of {@link stop}. */
+  /** Null while the program runs, and if the signals of {@link stop} killed it. */
   exitStatus: number | null = null;
   private tail = '';
   private readonly secrets: readonly string[];
@@ -61,7 +61,10 @@ export class RunningProgram {
     );
   }
 
-  /** The end of its standard output and standard error, for a report: without colors and repeated lines, and without the passwords of the user's files. */
+  /**
+   * The tail of the program's standard output and standard error, for a report: without colors, repeated lines, and the passwords from the
+   * user's files.
+   */
   get output(): string {
     const text = this.secrets.reduce(
       (rest, secret) => rest.replaceAll(secret, '***'),
@@ -74,7 +77,7 @@ export class RunningProgram {
     return lines.filter((line, index) => line !== lines[index - 1]).join('\n');
   }
 
-  /** Aborted when it has exited. */
+  /** Aborted when the program has exited. */
   get exit(): AbortSignal {
     return this.exited.signal;
   }
@@ -83,7 +86,10 @@ export class RunningProgram {
     return this.exited.signal.aborted;
   }
 
-  /** Resolves when it has exited. A process that has left its session may keep its output open, and is not waited for. */
+  /**
+   * Stops the program, and resolves when it has exited. A process that has left the session may keep the output open, and is not waited
+   * for.
+   */
   async stop(): Promise<void> {
     this.endMs ??= this.platform.clock.monotonicMs();
     for (const signal of ['SIGTERM', 'SIGKILL'] as const) {

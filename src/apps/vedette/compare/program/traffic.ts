@@ -11,15 +11,15 @@ export const MARKER_PREFIX = 'vedette:acknowledged:';
 
 export interface Write {
   readonly number: number;
-  /** Null if it is not known; the write then has no marker. */
+  /** The shard of the write; null if it is unknown, in which case the write has no marker. */
   readonly shard: number | null;
   readonly database: number;
   readonly command: string;
-  /** The same for writes with the same bytes; null if it does no harm to run this one twice. */
+  /** Equal for writes with the same bytes; null if running this write twice is harmless. */
   readonly digest: string | null;
   /** The kind of reply that the program has got; null without one. */
   reply: 'success' | 'error' | null;
-  /** Whether the program was told that it succeeded, and it may have changed data. */
+  /** Whether the program got a success reply for the write, and the write may have changed data. */
   mayBeLost: boolean;
   /** Whether the server has acknowledged the marker too. */
   isMarked: boolean;
@@ -42,7 +42,7 @@ export class Traffic {
   /** Writes on connections whose replies cannot be told apart, such as those of a subscriber in RESP2. */
   unpairedWrites = 0;
   readonly lookUps: LookUp[] = [];
-  /** By name. */
+  /** The client libraries that the program uses, by name. */
   readonly libraries = new Map<string, Library>();
   private isStopped = false;
 

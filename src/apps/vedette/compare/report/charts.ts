@@ -20,7 +20,7 @@ const ROW_HEIGHT_PX = 28;
 const SURROUNDINGS_HEIGHT_PX = 90;
 const BEFORE_FAULT_MS = 1000;
 const SINCE_FAULT = { display: true, text: 'seconds since the fault' };
-/** A rate from fewer operations than this jumps with each single one. */
+/** A rate that is computed from fewer operations is too noisy. */
 const MIN_OPERATIONS_PER_STEP = 12;
 const MAX_STEPS = 80;
 const STEPS_MS = [50, 100, 250, 500, 1000];

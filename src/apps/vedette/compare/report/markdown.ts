@@ -49,7 +49,7 @@ function listOf(remarks: readonly Remark[]): string {
     .join('\n');
 }
 
-/** Its fence is longer than any in the text. */
+/** Wraps text in a code fence that is longer than any fence in the text. */
 function codeBlock(text: string): string {
   let fence = '```';
   while (text.includes(fence)) fence += '`';

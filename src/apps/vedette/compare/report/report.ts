@@ -78,7 +78,7 @@ export function reportOf(results: CompareResults): Report {
   };
 }
 
-/** The user's program is one client, so no fault divides it. */
+/** Describes a fault. The user's program is a single client, so no fault splits it across a partition. */
 function describeFault(fault: Fault, hasProgram: boolean): string {
   if (hasProgram && fault === 'partition-master')
     return 'the master is cut off from the other members and the program';
@@ -115,7 +115,7 @@ function causesOf(cells: readonly Cell[]): CauseSection[] {
         ({ topology, fault, status }) => topology !== name || !faults.has(fault) || status === 'pass',
       ),
     );
-    // The settings of a library come first.
+    // Remedies that change a client library's settings come first.
     const remedies = own
       .flatMap(({ finding }) => finding.remedies)
       .sort((a, b) => Number(b.startsWith('For ')) - Number(a.startsWith('For ')));

@@ -1,4 +1,4 @@
-/** What a trial makes of the user's configuration, and the list of all differences for the report. Pure. */
+/** Adapts the user's configuration for a trial, and lists all differences for the report. Pure. */
 import { linesWith } from '../../../topologies/configuration.js';
 import { guardSetting } from '../../../topologies/guards.js';
 import { CONTROL_USER, lastValue, type Words } from '../../../topologies/imported/access.js';
@@ -13,7 +13,7 @@ import { columnsOf, type Column, type CompareSettings } from '../settings.js';
 
 const GUARDS = 'data-loss-guards';
 
-/** Null without files. */
+/** Null if the user gave no configuration files. */
 export function configurationOf(
   { engine: { imported }, variant }: Column,
   { program }: Pick<CompareSettings, 'program'>,
@@ -41,7 +41,7 @@ export function hasUnsyncedWrites({ engine: { imported }, variant }: Column): bo
   return variant !== 'served' && setting('appendonly') === 'yes' && setting('appendfsync') !== 'always';
 }
 
-/** Sentences about all that the members get differently from the user's files; none without files. */
+/** Sentences that describe how the members' configuration differs from the user's files; empty without files. */
 export function changesOf(settings: CompareSettings): string[] {
   const { overridesTimeouts, downAfterMs, nodeTimeoutMs = downAfterMs, program } = settings;
   const columns = columnsOf(settings);

@@ -9,15 +9,18 @@ import type { VolatileDisk } from '../../../topologies/volatile-disk.js';
 import type { Interruption } from './interruption.js';
 import type { Fault } from '../settings.js';
 
-/** The places of clients in the network: with the majority of the members, or on the side that a fault cuts off. */
+/** The sides of a partition on which clients can be: with the majority of the members, or on the side that a fault cuts off. */
 export const MAJORITY_SIDE = CLIENTS;
 export const CUT_OFF_SIDE = 'clients-cut-off';
-/** The observer and the proxy in this process. They have an address of their own, so that they are not taken for the user's program. */
+/**
+ * The side of the observer and the proxy in this process. They have a separate address, so that they are not mistaken for the user's
+ * program.
+ */
 export const OWN_SIDE = 'compare';
 
 /** How often a flapping master is cut off. */
 export const FLAPS = 5;
-/** Share of the timeout. The cuts are shorter than the timeout, so no failover is expected. */
+/** The length of a cut, as a fraction of the timeout. The cuts are shorter than the timeout, so no failover is expected. */
 const FLAP_CUT_SHARE = 0.6;
 const FLAP_OPEN_SHARE = 0.4;
 /** Most packets get a short delay, a few a large part of the timeout. */
@@ -34,7 +37,7 @@ export function needsNetwork(fault: Fault): boolean {
 
 export interface FaultContext {
   readonly platform: Platform;
-  /** It has links if {@link needsNetwork} is true for the fault. */
+  /** Supports link faults if {@link needsNetwork} is true for the fault. */
   readonly control: TopologyControl;
   /** The master that the fault is applied to. */
   readonly master: Member;
@@ -46,7 +49,7 @@ export interface FaultContext {
   readonly interruption: Interruption;
 }
 
-/** Begins the fault immediately, because the caller notes the time. A restart, a flap and a power failure also end by themselves. */
+/** Begins the fault immediately, because the caller records the time. A restart, a flap and a power failure also end by themselves. */
 export async function injectFault(fault: Fault, context: FaultContext): Promise<void> {
   const { control, master, disk, interruption } = context;
   const { members } = control.topology;
@@ -88,7 +91,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
   }
 }
 
-/** Ends the fault. Resolves when ended processes run again. Starts no process after an interruption. */
+/** Ends the fault. Resolves when the killed processes run again. Starts no process after an interruption. */
 export async function endFault({ control, interruption }: FaultContext): Promise<void> {
   if (control.hasLinks) control.heal();
   for (const member of control.topology.members) {

@@ -8,7 +8,7 @@ import type { Operation, Unanswered } from './operations.js';
 import type { Subject } from './subject.js';
 
 export interface Load {
-  /** In the order of their outcomes. It grows during the trial. */
+  /** The operations in the order of their outcomes. The list grows during the trial. */
   readonly operations: readonly Operation[];
   /** The number of clients that must write again before the trial ends. */
   readonly clientCount: number;

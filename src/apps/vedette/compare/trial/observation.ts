@@ -16,9 +16,9 @@ export interface Observation extends LoadReport {
   readonly failoverMs: number | null;
   /** The end of the fault: killed processes were started again, cut links were restored. */
   readonly repairMs: number;
-  /** The commands that were waiting for a reply at that time. */
+  /** The commands that were still waiting for a reply at the end of the fault. */
   readonly unanswered: readonly Unanswered[];
-  /** The time at which the servers were back, after a fault that needs no failover; null: never, or they were not away. */
+  /** The time at which the servers were back, after a fault that needs no failover; null if they never came back or never went down. */
   readonly restoredMs: number | null;
   /** The time at which all members ran, agreed and were synchronised again; null: not within the trial. */
   readonly rejoinedMs: number | null;
@@ -30,7 +30,7 @@ export interface Observation extends LoadReport {
 
 /** What the clients know at the end of a trial. */
 export interface LoadReport extends Pick<Evidence, 'unchecked'> {
-  /** The time at which they stopped, or were asked to. */
+  /** The time at which the clients stopped, or were told to stop. */
   readonly endMs: number;
   /** Numbers of the writes that were acknowledged, but are missing after the recovery. */
   readonly lostWrites: readonly number[];
@@ -45,7 +45,7 @@ export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   readonly program?: {
     readonly result: ProgramResult;
     readonly lookUps: readonly LookUp[];
-    /** Whether it has written through a proxy, and so had nobody to ask. */
+    /** Whether the program wrote through a proxy, and so could not look up the master. */
     readonly usesProxy: boolean;
   };
 }

@@ -11,9 +11,9 @@ export interface Operation {
   readonly number: number;
   /** The index of the shard that has its key; null if that is not known. */
   readonly shard: number | null;
-  /** Only of the user's program: the name of the command in upper case, with the digest of a script. */
+  /** Only with `--exec`: the name of the command in upper case, with the digest of a script. */
   readonly command?: string;
-  /** Only of the user's program: the start of its key, up to the first part that has a digit. */
+  /** Only with `--exec`: the start of the key, up to the first part that has a digit. */
   readonly keyPrefix?: string;
   /** Index of the client. */
   readonly client: number;
@@ -34,7 +34,7 @@ export type Outcome =
   | {
       /** A redirection is part of the protocol: the client repeats the command. */
       readonly kind: 'failed' | 'redirected';
-      /** Only of the user's program. */
+      /** The server's address; only with `--exec`. */
       readonly server?: string;
       /** The code of an error reply (MOVED, CLUSTERDOWN, READONLY), or of a client error (TIMEOUT, CLOSED, ...). */
       readonly error: string;
@@ -45,7 +45,7 @@ export interface Unanswered {
   readonly server: string;
   readonly command: string;
   readonly sentMs: number;
-  /** Whether it reads or writes keys. */
+  /** Whether the command reads or writes keys. */
   readonly isOperation: boolean;
 }
 
@@ -80,7 +80,7 @@ export function strandedAt(
 
 const REGULAR_PARTS = 3;
 const REGULAR_PART_MS = 330;
-/** More prefixes than this are names of users or sessions, and tell no parts of a program apart. */
+/** With more distinct key prefixes than this, the prefixes are names of users or sessions, and do not identify parts of the program. */
 const MAX_KEY_PREFIXES = 12;
 
 /** The kinds of work that an operation belongs to: `HSET`, and `HSET app:payments`. */

@@ -36,7 +36,7 @@ import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../s
 import { configurationOf } from './configuration.js';
 import { OWN_SIDE } from './faults.js';
 
-/** The parts that differ between the kinds of topologies. */
+/** The components that differ between the kinds of topologies. */
 interface Started {
   readonly topology: Topology;
   readonly roles: Roles;
@@ -56,7 +56,7 @@ export interface Subject extends Started {
   readonly control: TopologyControl;
   /** The index of the shard that has a key. */
   shardOf(key: string): number;
-  /** The environment of a command of the user. @param proxy the address to give it for the proxy */
+  /** The environment variables for a command of the user. @param proxy the proxy address to give to the command */
   variables(master: Member, proxy?: HostAndPort | null): Variables;
 }
 
@@ -104,7 +104,7 @@ export async function startSubject(
           }
         : {}),
       ...(proxy === null ? {} : { VEDETTE_PROXY: formatAddress(proxy) }),
-      // Guards do not change how a program connects.
+      // The guarded variant reports its plain mode, because guards do not change how a program connects.
       VEDETTE_TOPOLOGY: column.variant === 'guarded' ? column.mode : topologyOf(column),
       REDIS_URL: urlOf(formatAddress(proxy ?? announced), topology.password, topology.tls !== null),
     }),
@@ -131,7 +131,7 @@ async function startConfigured(
 ): Promise<Started> {
   const engines = repeatEngine(engine.engine, SERVERS);
   const timeoutMs = timeoutMsOf(settings, mode);
-  // At Ctrl-C this process first reports the results and then ends the members itself.
+  // At Ctrl-C this process first reports the results and then stops the members itself.
   const common = {
     ownSessions: true,
     isDurable: durability === 'durable',

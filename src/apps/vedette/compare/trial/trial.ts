@@ -24,7 +24,7 @@ import { runUserCheck } from './user-check.js';
 
 /** Time before the fault. */
 export const WARM_UP_MS = 1000;
-/** The fault begins at a random moment in this time, because its effect depends on the time since the last ping. */
+/** The fault begins at a random time within this range, because its effect depends on the time since the last ping. */
 export const FAULT_TIME_RANGE_MS = 1000;
 /** Time between the clients' move to the new master and the end of the fault. */
 export const AFTER_FAILOVER_MS = 1000;
@@ -32,11 +32,11 @@ export const AFTER_FAILOVER_MS = 1000;
 export const AFTER_RECOVERY_MS = 1500;
 /** Time after twice the timeout in which an expected failover must happen, if the first election has a winner. */
 const FAILOVER_LIMIT_MS = 10_000;
-/** A trial also waits for so many further elections. Votes split easily when one of three sentinels is dead. */
+/** A trial also waits for this many additional elections, because votes split easily when one of three sentinels is dead. */
 const REPEATED_ELECTIONS = 3;
 const REJOIN_LIMIT_MS = 60_000;
 const CHECK_INTERVAL_MS = 10;
-/** The members are asked for their roles so rarely that this does not slow the failover down. */
+/** The members' roles are polled rarely enough not to slow the failover down. */
 const ROLES_INTERVAL_MS = 500;
 
 export interface Trial {
@@ -181,7 +181,7 @@ class RunningTrial {
       if (this.events.some(({ event, atMs }) => event === 'promoted' && atMs >= faultMs)) return true;
       if (this.nowMs() - askedMs < ROLES_INTERVAL_MS) return false;
       askedMs = this.nowMs();
-      // A member that is starting or stepping down may not answer.
+      // A member that is starting or stepping down may not respond.
       const [successor] = await Promise.allSettled([subject.roles.successor()]);
       return successor.status === 'fulfilled' && typeof successor.value !== 'string';
     };
@@ -193,7 +193,7 @@ class RunningTrial {
     return within(FAILOVER_LIMIT_MS + REPEATED_ELECTIONS * electionRetryMs(column.mode, timeoutMs));
   }
 
-  /** Waits until the clients write to the new master, and have given up or repeated all that they sent to the former one. */
+  /** Waits until the clients write to the new master, and have abandoned or retried everything that they sent to the former master. */
   private async waitForMove(failoverMs: number): Promise<void> {
     const { load, faulted } = this;
     const moved = new Set<string | undefined>();
@@ -229,7 +229,7 @@ class RunningTrial {
       );
     const writeAgain = async (): Promise<void> => {
       const writers = new Set<number>();
-      // After a failover they have had their time.
+      // After a failover the regular writes have already had their time to resume.
       const missing = new Set<string | undefined>(failoverMs === null ? this.regular : []);
       const newOperations = this.follow(load.operations.length);
       await this.until(load.holdMs, () => {
@@ -244,7 +244,7 @@ class RunningTrial {
     const repairedAt = load.operations.length;
     if (!settings.waitsForRejoin && failoverMs !== null) {
       await writeAgain();
-      // Until the former master is a replica, it may acknowledge writes that are lost then.
+      // Until the former master becomes a replica, it may acknowledge writes that are later lost.
       if (!load.operations.slice(repairedAt).some((each) => writtenTo(each) === faulted.address)) return null;
     }
     const rejoinedMs = await rejoin();
@@ -264,7 +264,7 @@ class RunningTrial {
     return lines.length > 0;
   }
 
-  /** Each call of the result returns the further operations on keys of the faulted master. */
+  /** Returns a function that yields the operations on keys of the faulted master since its previous call. */
   private follow(from: number): () => Operation[] {
     let seen = from;
     return () => {

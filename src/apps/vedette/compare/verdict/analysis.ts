@@ -26,7 +26,7 @@ export function analyse(observation: Observation): TrialResult {
   const operations = seen.operations.filter(({ outcome }) => outcome.kind !== 'redirected');
   const writes = operations.filter(({ kind }) => kind === 'write');
   const reads = operations.filter(({ kind }) => kind === 'read');
-  // What a program does while it shuts down counts for the loss, but not for the times.
+  // Writes during the program's shutdown count toward the loss, but not toward the times.
   const timed = writes.filter((write) => write.endMs <= endMs || seen.program === undefined);
   const isMeasured = ({ client }: Operation): boolean => measuredClients?.has(client) ?? true;
   const affected = timed.filter(({ shard }) => shard === faulted.shard);
@@ -53,7 +53,7 @@ export function analyse(observation: Observation): TrialResult {
     reads: {
       answered: reads.filter(isAcknowledged).length,
       failed: reads.filter((read) => !isAcknowledged(read)).length,
-      // The last look at the data is a read as well.
+      // The final check of the data counts as a read as well.
       stale:
         reads.filter(({ outcome }) => outcome.kind === 'acknowledged' && outcome.isStale).length +
         (seen.vanishedWrites?.length ?? 0),
@@ -83,7 +83,7 @@ export function analyse(observation: Observation): TrialResult {
   return { ...result, program: hasFailed ? { ...program, output } : program };
 }
 
-/** What a proxy acknowledges before the promotion comes from the faulted master. */
+/** Attributes a proxy's acknowledgement to a server: before the promotion it comes from the faulted master. */
 function withServer(operation: Operation, faulted: string, promotedMs: number | null): Operation {
   const { outcome, endMs } = operation;
   const isEarly =
@@ -116,8 +116,8 @@ export function unavailableMs(
 }
 
 /**
- * Like {@link unavailableMs} for the user's program. It may end before the fault does, and it sends nothing while it hangs, so the
- * time until its end counts. So does the pause of each regular write.
+ * Like {@link unavailableMs}, for the user's program. The program may exit before the fault ends, and sends nothing while it hangs, so the
+ * time until its exit counts. So does the pause in each of its regular writes.
  */
 function programPauseMs(
   writes: readonly Operation[],
@@ -125,7 +125,7 @@ function programPauseMs(
   promotedMs: number | null,
 ): number | null {
   const { fault, faultMs, faulted, repairMs, restoredMs, endMs } = seen;
-  // From this time on, a write to the faulted master shows that the program has got over the fault.
+  // From this time on, a write to the faulted master shows that the program has recovered from the fault.
   const recoveryMs =
     needsFailover(fault) || promotedMs !== null
       ? repairMs
@@ -143,7 +143,7 @@ function programPauseMs(
   );
 }
 
-/** The longest time between two neighbours that ends after the fault. */
+/** The longest gap between two consecutive times that ends after the fault. */
 function longestGapMs(times: readonly number[], faultMs: number): number {
   let longestMs = 0;
   for (let i = 1; i < times.length; i++) {
@@ -153,8 +153,8 @@ function longestGapMs(times: readonly number[], faultMs: number): number {
 }
 
 /**
- * The phases that clients notice: the first write on another server, the moment when the last client has moved there,
- * and the moment when all members are synchronised again.
+ * The phases that clients notice: the first write on another server, the last client's move to that server, and all members being in sync
+ * again.
  */
 function clientPhases(seen: Observation, affected: readonly Operation[]): PhaseMark[] {
   const { faultMs, faulted, rejoinedMs } = seen;

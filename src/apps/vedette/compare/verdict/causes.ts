@@ -29,7 +29,7 @@ export type Cause = keyof typeof CAUSES;
 
 export interface Finding {
   readonly cause: Cause;
-  /** Whole sentences. */
+  /** The evidence, in complete sentences. */
   readonly evidence: string;
   /** The end of the output of the program or the check. */
   readonly output?: string;
@@ -57,13 +57,13 @@ export function findingsOf(trial: TrialResult, limits: Limits): Finding[] {
   const { writes, reads, check, evidence } = trial;
   const { maxFailed = Infinity, maxRepeated = Infinity } = limits;
   const outage = outageOf(trial);
-  // A client that did not follow finds the former master when that returns, so this loss is an effect.
+  // A client that did not follow the failover writes to the former master when it returns, so this loss is an effect, not a cause.
   const root = outage.find(({ cause }) => cause === 'stuck' || cause === 'never-asked')?.cause;
   const losses = lossesOf(trial, limits).map((loss) =>
     loss.cause === 'former-master' ? { ...loss, cause: root ?? loss.cause } : loss,
   );
   const findings = [...outage, ...losses];
-  // An outage has no length of its own: it lasts as long as the fault is held.
+  // The length of an outage is not judged, because it lasts as long as the trial holds the fault.
   if (outage.length === 0 || (trial.program?.hasExitedEarly === false && outage[0].cause === 'exited'))
     pushAll(findings, slownessOf(trial, limits));
   if ((writes.twice ?? 0) > maxRepeated) {
@@ -87,7 +87,7 @@ export function findingsOf(trial: TrialResult, limits: Limits): Finding[] {
   return findings.sort((a, b) => order.indexOf(a.cause) - order.indexOf(b.cause));
 }
 
-/** The failures that no limit excuses. */
+/** The failures that fail a trial regardless of the limits. */
 function outageOf(trial: TrialResult): Finding[] {
   const { evidence, program, windowMs, repairAtMs } = trial;
   const { serversMs, stuck, blockingLines } = evidence;
@@ -178,7 +178,7 @@ export function describeUnchecked(trial: TrialResult): string {
   return `${counted(uncheckedIn(trial), 'write')} could not be checked${because}.`;
 }
 
-/** The part of a pause that a program which writes rarely, or waits in blocking commands, has without any fault. */
+/** The pause that the program has even without a fault, because it writes rarely or waits in blocking commands. */
 export function ownPauseMs({ evidence: { intervalMs = 0 } }: TrialResult): number {
   return intervalMs > RARE_WRITES_MS ? intervalMs : 0;
 }

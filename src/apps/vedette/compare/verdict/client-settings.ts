@@ -15,7 +15,7 @@ export interface MeasuredSetup {
 export interface MeasuredLibrary extends Partial<Record<Mode, MeasuredSetup>> {
   readonly name: string;
   readonly version: string;
-  /** Matches its LIB-NAME, to which a framework may add its own in parentheses. */
+  /** Matches the library's LIB-NAME, to which a framework may add its own name in parentheses. */
   readonly pattern: RegExp;
 }
 

@@ -14,7 +14,7 @@ import {
   type Operation,
 } from '../trial/operations.js';
 
-/** With these a master says that it cannot accept writes yet. */
+/** The error codes with which a master reports that it cannot accept writes yet. */
 const NOT_READY = ['CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'NOREPLICAS', 'TRYAGAIN'];
 
 /** @param promotedMs the time of the promotion; null without one */
@@ -24,7 +24,7 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
     ({ shard, client, endMs }) =>
       shard === faulted.shard && (measuredClients?.has(client) ?? true) && endMs <= seen.endMs,
   );
-  // A failover after the end of the fault is one that a client did not have to follow in time.
+  // A promotion after the end of the fault is ignored, because the client did not have to follow it in time.
   const failoverMs = promotedMs !== null && promotedMs < repairMs ? promotedMs : null;
   const hasNoMaster = needsFailover(fault)
     ? failoverMs === null
@@ -45,7 +45,7 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
   };
 }
 
-/** What the trial shows of a program's own rhythm. */
+/** The program's usual write pattern, as seen in the trial. */
 function habitsOf(
   { faultMs }: Observation,
   operations: readonly Operation[],
@@ -61,7 +61,7 @@ function habitsOf(
       ? []
       : [...writesBefore(writes, faultMs).keys()].filter((activity) => !later.has(activity));
   return {
-    // The lower quartile, because a stall may be among a few gaps.
+    // The lower quartile, because one of a few gaps may be a stall.
     intervalMs: rounded(gapsMs.sort((a, b) => a - b)[gapsMs.length >> 2] ?? 0),
     notRepeated: missing.filter((activity) => !missing.some((other) => other.startsWith(`${activity} `))),
   };
@@ -96,7 +96,7 @@ function timesOf(
   };
 }
 
-/** Without a failover: a regular write that has not resumed with the others when the master was back. */
+/** For a trial without a failover: finds a regular write that did not resume with the others when the master was back. */
 function silentPartOf(
   { fault, faultMs, repairMs, restoredMs }: Observation,
   operations: readonly Operation[],
@@ -174,7 +174,8 @@ function lossesOf(
 ): Evidence['lost'] {
   const lost = new Set(lostWrites);
   const counts: Partial<Record<Loss, number>> = {};
-  // A replica that has copied an empty master may still be promoted. The loss of the very first write shows that it had.
+  // A replica that has resynchronized from an empty master may still be promoted. The loss of the very first write shows that this
+  // happened.
   const first = operations.find((each) => each.shard === faulted.shard && writtenTo(each) !== null);
   const isEmptied = fault === 'restart' && (promotedMs === null || lost.has(first?.number ?? -1));
   const wayOf = (write: Operation): Loss => {

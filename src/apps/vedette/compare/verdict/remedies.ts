@@ -32,7 +32,7 @@ export type Remedy = keyof typeof REMEDIES;
 
 const CLIENT_REMEDIES: readonly Remedy[] = ['timeout', 'discovery', 'retry-delay'];
 
-/** Sentences, the most specific one first. Empty for a cause that only the user can look into. */
+/** Returns the remedies as sentences, the most specific one first. Empty for a cause that only the user can investigate. */
 export function remediesOf(cause: Cause, column: ColumnResults, trial: TrialResult): string[] {
   const remedies = chooseRemedies(cause, column, trial);
   // The built-in clients cannot be changed.
@@ -64,7 +64,7 @@ export function chooseRemedies(cause: Cause, column: ColumnResults, { evidence }
       if (stuck?.detail === 'READONLY') return ['discovery', ...proxy];
       if (fault === 'split-brain') return durable;
       if (fault === 'manual') return [...when(stuck !== null, 'discovery'), ...guards, ...durable];
-      // The former master was away, and the client went back to it.
+      // The former master was down, and the client reconnected to it.
       return ['discovery', ...durable];
     case 'unreplicated':
       return [

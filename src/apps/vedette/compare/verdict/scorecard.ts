@@ -22,9 +22,9 @@ export interface Cell {
   readonly status: 'pass' | 'fail' | 'skipped' | 'unmeasured';
   /** The longest pause of a cell that passes, or the first cause of one that fails. */
   readonly summary: string;
-  /** One for each cause, from the first trial that has it. */
+  /** One finding for each cause, from the first trial that has it. */
   readonly findings: readonly (Finding & { readonly remedies: readonly string[] })[];
-  /** What is worth knowing although it does not fail the cell, and the reason why it has no verdict. */
+  /** Remarks that do not fail the cell, and the reason if it has no verdict. */
   readonly notes: readonly string[];
 }
 

@@ -15,7 +15,7 @@ import { ProxyClient } from './proxy-client.js';
 import { SentinelClient } from './sentinel-client.js';
 import { keyOf, runsOf, Workload, type Answer, type WorkloadClient } from './workload.js';
 
-/** Shorter than the defaults of the discovery, for a service that must not wait. */
+/** Discovery timings that are shorter than the defaults, as in a latency-sensitive service. */
 const DISCOVERY = { livenessPing: { intervalMs: 100, deadlineMs: 500 }, retryDelayMs: 20 };
 /** Number of parallel reads in the check for lost writes. */
 const VERIFY_BATCH = 200;
@@ -69,7 +69,7 @@ export class BuiltInLoad implements Load {
     return 0;
   }
 
-  /** Its clients give a command up soon, except at a proxy. */
+  /** The built-in clients time a command out quickly, except behind a proxy. */
   unanswered(): readonly Unanswered[] {
     return [];
   }
@@ -104,7 +104,7 @@ export class BuiltInLoad implements Load {
     return Promise.resolve();
   }
 
-  /** The clients of one side are those of one process. */
+  /** Returns a factory for the clients on one side of a partition, which behave like the clients of one process. */
   private clientsOn(side: string): () => ProxyClient | ClusterClient | SentinelClient {
     const { platform, subject } = this.context;
     const { topology, proxy, sentinels, masters } = subject;
@@ -131,7 +131,7 @@ export class BuiltInLoad implements Load {
     return () => new SentinelClient(platform, discovery);
   }
 
-  /** How often each write has taken effect. It ends early if the servers do not answer. */
+  /** Counts how often each write has taken effect. Stops early if the servers do not respond. */
   private async countRuns(writes: readonly number[]): Promise<Map<number, number>> {
     const runs = new Map<number, number>();
     for (let first = 0; first < writes.length && runs.size === first; first += VERIFY_BATCH) {

@@ -5,7 +5,7 @@ import { ClientError } from '../../../../client/errors.js';
 import { ReplyError, type Reply } from '../../../../client/reply.js';
 import type { Answer } from './workload.js';
 
-/** A service with such clients gives up a command after this time. */
+/** The built-in clients abandon a command after this time, as a typical service would. */
 export const COMMAND_TIMEOUT_MS = 500;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * A cluster client. It keeps the slot table and follows MOVED once. When a node does not reply or reports that the
- * cluster is down, it asks any node for the table again.
+ * A cluster client. It keeps the slot table and follows MOVED once. When a node does not reply or reports that the cluster is down, the
+ * client requests the table again from any node.
  */
 import { formatAddress, parseAddress, type HostAndPort } from '../../../../client/address.js';
 import { ClientConnection } from '../../../../client/connection.js';
@@ -89,7 +89,7 @@ export class ClusterClient implements WorkloadClient {
     });
   }
 
-  /** Asks the nodes in turn, because the node that was asked last may hang. */
+  /** Queries the nodes in turn, because the node that was queried last may hang. */
   private askForTable(done: () => void): void {
     const node = formatAddress(this.nodes[this.nextNode++ % this.nodes.length]!);
     this.connectionTo(node).ask(

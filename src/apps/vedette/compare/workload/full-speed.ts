@@ -5,7 +5,7 @@
 import type { Platform } from '../../../../base/platform/platform.js';
 import type { WorkloadClient } from './workload.js';
 
-/** The writes that each client has under way, as a service with many requests at a time. */
+/** The number of writes that each client keeps in flight, like a service with many concurrent requests. */
 const WRITES_UNDER_WAY = 10;
 const WARM_UP_MS = 500;
 const MEASURED_MS = 1000;

@@ -1,6 +1,6 @@
 /**
- * A client of a master with sentinels. It writes to the master that the discovery of its process found and verified,
- * and asks for the master again when the connection closes.
+ * A Sentinel client. It writes to the master that its process's discovery has found and verified, and looks the master up again when the
+ * connection closes.
  */
 import type { ClientConnection } from '../../../../client/connection.js';
 import type { MasterDiscovery } from '../../../../client/master-discovery.js';

@@ -19,9 +19,9 @@ export interface WorkloadClient {
 
 /** Interval between two checks for operations that are due. */
 const TICK_MS = 1;
-/** One operation in this number is a read. */
+/** Every Nth operation is a read. */
 const READ_EVERY = 5;
-/** A read looks for one of this number of latest writes: in turn for an acknowledged one, and for any one. */
+/** A read targets one of the last N writes: alternately an acknowledged one and an arbitrary one. */
 const READ_WINDOW = 500;
 
 /** Each key is unique, and the keys are spread over all slots. */

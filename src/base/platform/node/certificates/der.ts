@@ -13,7 +13,7 @@ const TAGS = {
   set: 0x31,
 } as const;
 
-/** A tag that only has a meaning at its place in a structure. */
+/** The class of context-specific tags, whose meaning depends on their position in a structure. */
 const CONTEXT = 0x80;
 const CONSTRUCTED = 0x20;
 
@@ -35,12 +35,12 @@ export function set(...items: readonly Uint8Array[]): Buffer {
   return element(TAGS.set, Buffer.concat(items));
 }
 
-/** A structure in the place with this number. */
+/** A structure with this context-specific tag number. */
 export function place(number: number, ...items: readonly Uint8Array[]): Buffer {
   return element(CONTEXT | CONSTRUCTED | number, Buffer.concat(items));
 }
 
-/** Bytes in the place with this number. */
+/** Bytes with this context-specific tag number. */
 export function placedBytes(number: number, bytes: Uint8Array): Buffer {
   return element(CONTEXT | number, bytes);
 }

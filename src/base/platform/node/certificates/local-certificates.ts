@@ -1,8 +1,7 @@
 /**
- * Makes a certificate authority, and certificates of it for servers and clients on this machine.
+ * Creates a CA, and certificates signed by it for servers and clients on this machine.
  *
- * They are for tests and trials. The authority's key exists only during the call, so nobody can make further
- * certificates that its users accept.
+ * They are for tests and trials. The CA's key exists only during the call, so nobody can issue further certificates that its users accept.
  */
 import { createHash, generateKeyPairSync, randomBytes, sign, type KeyObject } from 'node:crypto';
 import { isIPv4, isIPv6 } from 'node:net';
@@ -27,7 +26,7 @@ export interface KeyedCertificate {
 }
 
 export interface LocalCertificates {
-  /** The certificate of the authority, as PEM. */
+  /** The certificate of the CA, as PEM. */
   readonly ca: string;
   /** Also valid for the connections that a server opens to others. */
   readonly server: KeyedCertificate;
@@ -130,7 +129,7 @@ function certificateOf(
   return pem('CERTIFICATE', sequence(content, algorithm, bits(signature)));
 }
 
-/** A random number, so that no two certificates of one name have the same. */
+/** A random serial number, so that no two certificates with the same name share one. */
 function serialNumber(): Buffer {
   const bytes = randomBytes(SERIAL_BYTES);
   // The number is positive and has no leading zeros.

@@ -21,7 +21,7 @@ export async function encryptor(publicKeys: readonly string[]): Promise<Cipher> 
     const encrypter = new Encrypter();
     const fileKeys: Uint8Array[] = [];
     for (const key of keys) encrypter.addRecipient(key);
-    // A recipient without a stanza learns the key of the file, and adds nothing to the header.
+    // A dummy recipient captures the file key. It has no stanza, so it adds nothing to the header.
     encrypter.addRecipient({ wrapFileKey: (key) => (fileKeys.push(key), []) });
     const empty = new ReadableStream<Uint8Array>({ start: (controller) => controller.close() });
     const parts: Uint8Array[] = [];
@@ -77,14 +77,16 @@ export async function decryptor(privateKeys: readonly string[]): Promise<Cipher>
   };
 }
 
-/** The messages of the library may quote a key. */
+/** Replaces the library's error messages, because they may quote a key. */
 function failWith(text: string): () => never {
   return () => {
     throw new CipherError(text);
   };
 }
 
-/** The nonce of a chunk has its number, and tells whether it is the last one. So a chunk waits for the first byte of the next one. */
+/**
+ * The nonce of a chunk contains its number and whether it is the last one. So a chunk is held until the first byte of the next one arrives.
+ */
 class Payload {
   private readonly key: KeyObject;
   private readonly waiting: Buffer;

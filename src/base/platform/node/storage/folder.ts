@@ -1,4 +1,4 @@
-/** A folder as a storage. An object is written in `unfinished/`, synced, and then gets its name. */
+/** A directory as backup storage. An object is written in `unfinished/`, synced, and then gets its name. */
 import { link, mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../platform.js';
@@ -18,7 +18,9 @@ const UNFINISHED = 'unfinished';
 const LAST_NAME = '\uffff';
 const READ_BYTES = 1024 * 1024;
 const WRITE_BYTES = 512 * 1024;
-/** A writer gives up when its source has been silent for a minute. */
+/**
+ * An unfinished file that is unchanged for this long is abandoned, because a writer gives up when its source has been silent for a minute.
+ */
 const LONGEST_PAUSE_MS = 10 * 60_000;
 
 export class FolderStorage implements Storage {
@@ -69,7 +71,7 @@ export class FolderStorage implements Storage {
   async remove(name: string): Promise<void> {
     try {
       await unlink(this.pathOf(name)).catch(unless('ENOENT'));
-      // The folder of a snapshot or of an hour goes with its last file.
+      // The directory of a snapshot or of an hour is removed with its last file.
       if (name.split('/').length > 2)
         await rmdir(dirname(this.pathOf(name))).catch(unless('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     } catch (error) {
@@ -144,7 +146,7 @@ export class FolderStorage implements Storage {
     return join(this.description, name);
   }
 
-  /** Errors that are not the system's come from the source of an upload, and stay as they are. */
+  /** Wraps system errors. Other errors come from the source of an upload, and are passed on unchanged. */
   private failure(name: string, error: unknown): unknown {
     if ((error as NodeJS.ErrnoException).syscall === undefined) return error;
     return new StorageError(
@@ -154,7 +156,7 @@ export class FolderStorage implements Storage {
   }
 }
 
-/** A copy costs less than a write for each small chunk. All blocks share one buffer. */
+/** Collects chunks into blocks, because a copy costs less than a write for each small chunk. All blocks share one buffer. */
 async function* inBlocks(bytes: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
   const block = Buffer.allocUnsafe(WRITE_BYTES);
   let filled = 0;
@@ -193,7 +195,7 @@ async function publish(temporary: string, path: string): Promise<boolean> {
   return true;
 }
 
-/** Windows and some network file systems cannot sync a folder. */
+/** Windows and some network file systems cannot sync a directory. */
 async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r').catch(unless('EISDIR', 'EPERM', 'EACCES'));
   try {

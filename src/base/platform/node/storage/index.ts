@@ -1,4 +1,4 @@
-/** Adds the real machine's storages to a platform. They are no part of each platform, so that servers do not load them. */
+/** Adds the real backup storages to a platform. They are not part of every platform, so that servers do not load them. */
 import { realpath } from 'node:fs/promises';
 import type { Platform } from '../../platform.js';
 import type { StorageAccess, StoragePlatform } from '../../storage.js';

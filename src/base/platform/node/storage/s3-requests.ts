@@ -1,4 +1,4 @@
-/** Sends requests to one bucket with AWS's SDK. It limits their time, and repeats them after faults that may pass. */
+/** Sends requests to one bucket with AWS's SDK. It applies timeouts, and retries after transient errors. */
 import type { S3Client } from '@aws-sdk/client-s3';
 import { delay } from '../../delay.js';
 import type { Platform, Timer } from '../../platform.js';
@@ -10,11 +10,13 @@ export type S3Platform = Pick<Platform, 'clock' | 'timers' | 'random' | 'process
 
 const FIRST_PAUSE_MS = 200;
 const LONGEST_PAUSE_MS = 5000;
-/** The sum of the pauses after which a request fails. A storage that throttles is there, so it gets more time. */
+/** The total backoff after which a request fails, by kind of error. A storage that throttles is reachable, so it gets more time. */
 const PATIENCE_MS = { throttled: 60_000, passing: 12_000, final: 0 } as const;
 const MOST_SILENCES = 4;
 const SILENCE_LIMIT_MS = 15_000;
-/** The progress of an upload does not show. So its limit grows with its bytes, at a speed that each timeout halves. */
+/**
+ * The assumed upload speed. An upload's progress is not visible, so its timeout grows with its size, at a speed that each timeout halves.
+ */
 const FIRST_BYTES_PER_MS = 400;
 const LEAST_BYTES_PER_MS = 12;
 const THROTTLED = /SlowDown|Throttl|TooManyRequests|RequestLimitExceeded/;
@@ -24,7 +26,7 @@ const BAD_CREDENTIALS =
   /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch|Unauthorized|CredentialsProviderError)/;
 const RELOAD_PAUSE_MS = 3000;
 const FAILED_RENEWAL = /^Credential refresh failed: (.*?)\.+ The SDK will/s;
-/** A process that is asked to end waits no longer for a storage that fails. */
+/** A process that is shutting down retries a failing storage for only this long. */
 const ENDING_PATIENCE_MS = 3000;
 const FULL = /StorageFull|Quota|CapExceeded|cap exceeded|InsufficientStorage/i;
 
@@ -32,13 +34,13 @@ export interface Call {
   readonly sdk: Sdk;
   readonly client: S3Client;
   readonly options: { readonly abortSignal: AbortSignal };
-  /** Bytes of the answer have arrived, so the time limit begins again. */
+  /** Called when bytes of the response have arrived, which restarts the timeout. */
   readonly onProgress: () => void;
 }
 
-/** The storage has answered with an error, or not at all. */
+/** The storage has responded with an error, or not at all. */
 export class S3Failure extends StorageError {
-  /** @param status 0 without an answer */
+  /** @param status 0 without a response */
   constructor(
     readonly status: number,
     readonly code: string,
@@ -48,7 +50,7 @@ export class S3Failure extends StorageError {
   }
 }
 
-/** A gateway may answer with status 200 and a page of its own. The request is repeated. */
+/** A gateway may respond with status 200 and its own error page. The request is retried. */
 export function notFromS3(): never {
   throw Object.assign(new Error('the server does not answer like S3'), {
     $metadata: { httpStatusCode: 200 },
@@ -61,22 +63,22 @@ interface SdkError extends NodeJS.ErrnoException {
 
 export class S3Requests {
   private loading: Promise<{ sdk: Sdk; clients: S3Client[] }> | null = null;
-  /** The index of the client whose way to name the bucket works. */
+  /** The index of the client whose bucket addressing style works. */
   private chosen: number | null = null;
   private hasSucceeded = false;
-  /** The last warning of the SDK since a success. It may tell why the storage refuses the keys. */
+  /** The SDK's last warning since a success. It may explain why the storage refuses the credentials. */
   private warning: string | null = null;
-  /** When the process was asked to end. */
+  /** The time at which the process was told to stop. */
   private endedAtMs = Infinity;
-  /** The failure after which a process that is ending sends nothing more. */
+  /** The failure after which a process that is shutting down sends nothing more. */
   private lastFailure: S3Failure | null = null;
-  /** Each request that is under way shortens its time limit, or ends its pause. */
+  /** Called at shutdown: each request in progress shortens its timeout, or ends its backoff. */
   private readonly onEnding = new Set<() => void>();
   private nextReloadMs = -Infinity;
   private bytesPerMs = FIRST_BYTES_PER_MS;
   private sendingBytes = 0;
 
-  /** @param prefix the user may list it @param ending the process is asked to end */
+  /** @param prefix a prefix that the user may list @param ending aborted when the process is told to stop */
   constructor(
     private readonly platform: S3Platform,
     private readonly bucket: string,
@@ -107,8 +109,8 @@ export class S3Requests {
   }
 
   /**
-   * A client keeps the keys of a profile for ever, and those of a role for minutes after a failed renewal. The next attempt
-   * reads the settings again, and asks for new keys.
+   * Discards the clients, because a client caches a profile's credentials forever, and a role's for minutes after a failed renewal. The
+   * next attempt reads the settings again, and requests new credentials.
    */
   private forgetClients(): void {
     const nowMs = this.platform.clock.monotonicMs();
@@ -126,7 +128,10 @@ export class S3Requests {
     return { sdk, clients: await clientsFor(sdk, this.platform.processes.environment, this.bucket, note) };
   }
 
-  /** Only a listing shows a wrong way for sure: the endpoint of a bucket takes the bucket in a path for a folder. */
+  /**
+   * Chooses the addressing style. Only a listing reliably exposes a wrong one, because a bucket's own endpoint treats the bucket name in a
+   * path as a directory.
+   */
   private async choose(): Promise<number> {
     const { sdk, clients } = await (this.loading ??= this.load());
     const listing = new sdk.ListObjectsV2Command({ Bucket: this.bucket, Prefix: this.prefix, MaxKeys: 1 });
@@ -150,7 +155,7 @@ export class S3Requests {
     return 0;
   }
 
-  /** @param isGuess the name of the host may not exist */
+  /** @param isGuess the host name may not exist */
   private async repeat<Result>(
     way: number,
     key: string,
@@ -192,7 +197,7 @@ export class S3Requests {
         const status = isSilent ? 0 : (error.$metadata?.httpStatusCode ?? 0);
         const hasBadKeys = BAD_CREDENTIALS.test(error.name);
         if (hasBadKeys) this.forgetClients();
-        // Keys that have worked before may be renewed.
+        // Credentials that have worked before may be renewed, so the error counts as transient.
         const kind = hasBadKeys && this.hasSucceeded ? 'passing' : kindOf(error, status);
         const isOver = isSilent ? ++silences === MOST_SILENCES : pausedMs >= PATIENCE_MS[kind];
         const reason = isSilent
@@ -223,7 +228,7 @@ export class S3Requests {
 
 function kindOf({ name, code = '', $metadata }: SdkError, status: number): keyof typeof PATIENCE_MS {
   if (status === 429 || status === 503 || THROTTLED.test(name)) return 'throttled';
-  // An error with status 200 is an answer that ends early, or that is not from S3.
+  // An error with status 200 is a truncated response, or one that is not from S3.
   if (
     status === 200 ||
     (status >= 500 && status !== 501) ||
@@ -232,7 +237,7 @@ function kindOf({ name, code = '', $metadata }: SdkError, status: number): keyof
     $metadata?.clockSkewCorrected
   )
     return 'passing';
-  // The codes of the system have no underscore, unlike those of Node and of certificates.
+  // System error codes have no underscore, unlike those of Node and of certificates.
   return /^(E[A-Z]+|EAI_AGAIN|ERR_STREAM_PREMATURE_CLOSE|HPE_\w+)$/.test(code) || name === 'TimeoutError'
     ? 'passing'
     : 'final';
@@ -250,7 +255,7 @@ function reasonOf(error: SdkError, status: number): string {
     : message;
 }
 
-/** A handler of rejections that turns the expected answers into null. */
+/** A rejection handler that turns the expected responses into null. */
 export function unlessAnswer(...expected: readonly (string | number)[]): (error: unknown) => null {
   return (error) => {
     if (error instanceof S3Failure && (expected.includes(error.code) || expected.includes(error.status)))

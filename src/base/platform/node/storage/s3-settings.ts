@@ -11,11 +11,11 @@ import type * as sdkModule from './aws-sdk.js';
 export type Sdk = typeof sdkModule;
 type Variable = (...names: string[]) => string | undefined;
 
-/** The SDK's own requests for credentials have no other limit. Requests for objects end earlier. */
+/** A timeout for the SDK's own requests for credentials, which have no other. Requests for objects time out earlier. */
 const IDLE_LIMIT_MS = 10 * 60_000;
 
 /**
- * One client for each way to name the bucket that the storage may want, the likeliest first.
+ * One client for each bucket addressing style that the storage may require, the likeliest first.
  * @param onWarning gets the lines that the SDK would print
  * @throws StorageError
  */
@@ -44,9 +44,9 @@ export async function clientsFor(
       ? { accessKeyId, secretAccessKey, sessionToken: variable('AWS_SESSION_TOKEN') }
       : undefined,
     requestHandler: await handlerOf(sdk, variable, variable('AWS_CA_BUNDLE') ?? profile.ca_bundle),
-    // The SDK does not repeat a request whose body breaks off, and gives up within a second.
+    // The SDK's retries are off, because it does not retry a request whose body breaks off, and gives up within a second.
     maxAttempts: 1,
-    // Many providers refuse the SDK's own checksums. All take Content-MD5, which also satisfies Object Lock.
+    // Many providers refuse the SDK's own checksums. All accept Content-MD5, which also satisfies Object Lock.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,
@@ -59,7 +59,10 @@ export async function clientsFor(
   );
 }
 
-/** Few servers have a name for each bucket, but some accept nothing else. The endpoint may be that of the bucket. */
+/**
+ * The addressing styles to try. Few servers have a host name for each bucket, but some accept nothing else. The endpoint may be the
+ * bucket's own.
+ */
 export function addressingsOf(
   endpoint: string,
   bucket: string,
@@ -73,7 +76,7 @@ export function addressingsOf(
   return [inPath, { endpoint: service, forcePathStyle: false }];
 }
 
-/** The SDK asks for the credentials of a role through this handler too. */
+/** The SDK requests the credentials of a role through this handler too. */
 async function handlerOf(
   sdk: Sdk,
   variable: Variable,

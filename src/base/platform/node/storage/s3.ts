@@ -7,7 +7,10 @@ const MB = 1024 * 1024;
 /** An object is read in blocks, so a broken connection costs one block. */
 const BLOCK_BYTES = 8 * MB;
 const PARTS_AT_ONCE = 3;
-/** On a slower link, parts go one by one. Side by side they would end together, and the source would wait long for that. */
+/**
+ * If a part takes longer than this, parts are uploaded one at a time. Concurrent parts would all finish together, and the source would wait
+ * long for that.
+ */
 const QUICK_PART_MS = 4000;
 const EQUAL_PARTS = 9000;
 
@@ -105,7 +108,7 @@ export class S3Storage implements Storage {
         return true;
       } catch (error) {
         if (error instanceof S3Failure && error.status === 412) return false;
-        // Providers refuse the condition with various codes. A success without it shows that it was the reason.
+        // Providers refuse a conditional write with various codes. A success without the condition shows that it was the reason.
         unlessAnswer(400, 501)(error);
       }
     }
@@ -194,7 +197,10 @@ export class S3Storage implements Storage {
     return answer === null ? null : (answer.ContentLength ?? 0);
   }
 
-  /** Reads the last byte, because a gateway may change the length in the answer to HEAD. False if the storage does not tell. */
+  /**
+   * Checks the size by reading the last byte, because a gateway may change the length in the response to HEAD. False if the size cannot be
+   * confirmed.
+   */
   private async isStored(name: string, sizeBytes: number): Promise<boolean> {
     try {
       const { bytes, isWhole } = await this.readBlock(name, sizeBytes - 1, 2);
@@ -205,7 +211,7 @@ export class S3Storage implements Storage {
     }
   }
 
-  /** A policy that demands a header answers like any other denial, so only an attempt with the header shows the reason. */
+  /** A policy that demands an encryption header responds like any other denial, so only an attempt with the header reveals the reason. */
   private async withEncryption<Result>(write: (headers: Encryption) => Promise<Result>): Promise<Result> {
     let denial: S3Failure | undefined;
     for (const headers of this.encryptions) {
@@ -230,7 +236,7 @@ export class S3Storage implements Storage {
         input.Key,
         async ({ sdk, client, options }) => {
           const { ETag } = await client.send(new sdk.PutObjectCommand({ ...input, ...headers }), options);
-          // Without a tag, only the object itself shows that it is stored.
+          // Without an ETag, only the object itself shows that it is stored.
           if (ETag === undefined && (await this.sizeOf(name)) !== body.length) notFromS3();
         },
         body.length,

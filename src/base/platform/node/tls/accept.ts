@@ -1,4 +1,4 @@
-/** Makes accepted connections TLS connections, and hands them over when the handshake has succeeded. */
+/** Upgrades accepted connections to TLS, and delivers them when the handshake has succeeded. */
 import { readSync } from 'node:fs';
 import type { OnReadOpts, Socket } from 'node:net';
 import type { TLSSocket, TLSSocketOptions } from 'node:tls';
@@ -19,10 +19,13 @@ import type { HandshakeQueue } from './handshake-queue.js';
 import { tlsLibrary } from './library.js';
 import { secureContextOf } from './secure-context.js';
 
-/** A client that opens a thousand connections at once on a busy machine needs tens of seconds for its last handshake. */
+/**
+ * A long timeout, because a client that opens a thousand connections concurrently on a busy machine needs tens of seconds for its last
+ * handshake.
+ */
 const LONGEST_HANDSHAKE_MS = 60_000;
 const CLOSED = 'the client closed the connection during the TLS handshake';
-/** More than a client's first message. */
+/** Larger than a client's first handshake message. */
 const FIRST_INPUT_BYTES = 4000;
 
 export interface Acceptance {
@@ -56,7 +59,9 @@ export function acceptTlsConnection(
   });
 }
 
-/** The input that has arrived; null if the end of the connection follows it. OpenSSL would see that end only after its expensive step. */
+/**
+ * The input that has arrived; null if the peer has already closed the connection. OpenSSL would notice that only after its expensive step.
+ */
 function readUnlessClosed(descriptor: number): Buffer | null {
   if (descriptor < 0 || !HAS_SYSTEM_DESCRIPTORS) return Buffer.alloc(0);
   const input = Buffer.allocUnsafe(FIRST_INPUT_BYTES);
@@ -73,7 +78,7 @@ function readUnlessClosed(descriptor: number): Buffer | null {
   return input.subarray(0, length);
 }
 
-/** @param input has been read from the handle already */
+/** @param input the bytes that have already been read from the handle */
 function shakeHands(
   handle: StreamHandle,
   input: Buffer | null,
@@ -134,7 +139,7 @@ interface TlsSocketInternals {
   _releaseControl(): void;
 }
 
-/** The handle itself is stopped, because a paused socket goes on with its handshake. */
+/** Stops reading on the handle itself, because a paused socket continues its handshake. */
 function putUnderBrake(socket: TLSSocket, brake: HandshakeBrake): Handshake {
   const internals = socket as unknown as TlsSocketInternals;
   const handle = internals._handle!;

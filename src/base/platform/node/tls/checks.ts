@@ -23,7 +23,7 @@ export class NodeTlsChecks implements TlsChecks {
     if (settings.identity !== undefined) checkIdentity(settings.identity);
     const dhparam = 'dhParameters' in settings ? settings.dhParameters : undefined;
     if (dhparam !== undefined) {
-      // Node ignores a text that it cannot read.
+      // Checked here, because Node silently ignores DH parameters that it cannot parse.
       if (!DH_PARAMETERS.test(dhparam.latin1Slice())) {
         throw new TlsError('settings', 'there are no DH parameters in PEM form', 'DH parameters');
       }

@@ -72,7 +72,7 @@ function knownNames(): string[] {
     .map((name) => name.toUpperCase());
 }
 
-/** OpenSSL's objection to a list for TLS 1.2; null if it has none. */
+/** OpenSSL's error for a cipher list for TLS 1.2; null if the list is valid. */
 function problemOf(ciphers: string): string | null {
   try {
     tlsLibrary().createSecureContext({ ciphers });

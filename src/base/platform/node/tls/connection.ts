@@ -25,7 +25,7 @@ interface TcpHandle {
   reset(closed: () => void): void;
 }
 
-/** Node gives OpenSSL's output to the system in one call up to more than this. */
+/** Up to at least this size, Node passes OpenSSL's output to the system in a single call. */
 const MOST_BYTES_AT_ONCE = 64 * 1024;
 
 export class TlsConnection extends NodeConnection {

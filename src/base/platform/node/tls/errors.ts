@@ -42,7 +42,7 @@ export function connectionError(error: Error): Error {
   return new TlsError(problem, text);
 }
 
-/** OpenSSL's reason alone, without the place in its source. */
+/** OpenSSL's reason alone, without the location in its source code. */
 export function reasonOf(error: Error): string {
   if ('reason' in error && typeof error.reason === 'string') return error.reason;
   return error.message.trim();

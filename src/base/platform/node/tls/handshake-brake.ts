@@ -1,10 +1,10 @@
 /**
- * Limits the steps of handshakes in one turn of the event loop. The queue lets handshakes begin one after the other, but
- * slow clients stay under way, and hundreds of them may then answer at the same moment.
+ * Limits the number of TLS handshake steps in one turn of the event loop. The handshake queue starts handshakes one after the other, but
+ * those of slow clients stay in progress, and hundreds of these clients may then respond at the same time.
  */
 import { eventLoop } from '../event-loop.js';
 
-/** A step is the answer to a client's first or second message. Each takes about a millisecond. */
+/** A step is the response to a client's first or second message. Each takes about a millisecond. */
 const STEPS_PER_TURN = 4;
 
 export interface Handshake {

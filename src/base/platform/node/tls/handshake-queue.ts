@@ -1,26 +1,26 @@
 /**
- * Lets only a few clients shake hands at the same time.
+ * Limits the number of concurrent TLS handshakes.
  *
- * A handshake costs this process about a millisecond. When a thousand clients reconnect after a failover, their
- * handshakes would fill a second in which nothing else is served, and sentinels would take the server for dead. With a
- * limit the other connections are served after every few handshakes.
+ * A handshake costs this process about a millisecond. When a thousand clients reconnect after a failover, their handshakes would fill a
+ * second in which nothing else is served, and sentinels would consider the server dead. With a limit, the other connections are served
+ * after every few handshakes.
  *
- * Hosts take turns. So a sentinel that connects does not wait for all connections of a host with many clients. If it is on
- * that host itself, nothing tells it from a client before its handshake. So the oldest and the newest connection of a host
- * are served in turn, and one that comes after a thousand others waits for few of them.
+ * Hosts take turns, so a connecting sentinel does not wait for all connections of a host with many clients. A sentinel on that same host
+ * cannot be distinguished from a client before its handshake. So a host's oldest and newest connections are served alternately, and one
+ * that comes after a thousand others waits for few of them.
  */
 import type { Timers } from '../../platform.js';
 import type { AcceptBurst } from '../accept-burst.js';
 import { HandshakeBrake } from './handshake-brake.js';
 
-/** More would only make a turn of the event loop longer, because each handshake needs this process's time. */
+/** More concurrent handshakes would only make a turn of the event loop longer, because each needs this process's CPU time. */
 const MOST_AT_ONCE = 2;
 /**
- * After this time the next client begins, although the handshake goes on. The expensive part follows the client's first
- * message, which arrives with the connection. The rest depends on the distance of the client.
+ * After this time the next client begins, although the handshake continues. The expensive part follows the client's first message, which
+ * arrives with the connection. The rest depends on the distance of the client.
  */
 const LONGEST_HOLD_MS = 5;
-/** So many connections whose clients have given up are dropped in the time of one handshake. */
+/** This many connections whose clients have given up are dropped in the time of one handshake. */
 const MOST_DROPPED = 32;
 
 /** Begins a handshake. The function that it gets is called when the handshake is over. */
@@ -38,10 +38,10 @@ interface Waiting {
 }
 
 export class HandshakeQueue {
-  /** For the handshakes that have begun. */
+  /** Throttles the handshakes that have begun. */
   readonly brake = new HandshakeBrake();
   private underWay = 0;
-  /** By host. The host whose turn it is comes first. */
+  /** The waiting handshakes by host. The host whose turn it is comes first. */
   private readonly waiting = new Map<string, Waiting>();
 
   constructor(
@@ -55,7 +55,7 @@ export class HandshakeQueue {
   }
 
   /**
-   * Calls `begin` when it is its turn.
+   * Queues a handshake, and calls `begin` when its turn comes.
    * @param dropIfClosed called after a wait; returns true if the client has gone, and needs no handshake
    */
   enter(host: string, begin: Begin, dropIfClosed = (): boolean => false): void {

@@ -48,7 +48,7 @@ export function openTlsConnection(
       };
       const socket = tlsLibrary().connect(socketOptions);
       socket.setNoDelay(true);
-      // Node would read the whole chain of certificates for its checkServerIdentity.
+      // Stubbed out, because Node would read the whole certificate chain for its checkServerIdentity.
       socket.getPeerCertificate = noCertificate;
       socket.once('secureConnect', () => {
         Reflect.deleteProperty(socket, 'getPeerCertificate');
@@ -58,7 +58,7 @@ export function openTlsConnection(
       });
       return lookUp.attach(readToTheEnd(socket));
     } catch (error) {
-      // Invalid arguments and settings are thrown. The owner gets the error in onClose.
+      // Node throws for invalid arguments and settings. The owner gets the error in onClose.
       return new Socket().destroy(error as Error);
     }
   });

@@ -1,13 +1,13 @@
 /**
- * Reads all certificates of a PEM text. Node stops at the first damaged one without an error, and OpenSSL skips one whose first
- * line is damaged. The connections that need the lost certificates would then fail.
+ * Reads all certificates of a PEM text. Node stops at the first corrupt one without an error, and OpenSSL skips one whose first line is
+ * corrupt. The connections that need the lost certificates would then fail.
  */
 import { X509Certificate } from 'node:crypto';
 import { TlsError, type TlsSettingsPart } from '../../tls.js';
 import { reasonOf } from './errors.js';
 
 const BEGIN = /^-----BEGIN ([A-Z0-9 ]+)-----$/;
-/** A line that was, or was to become, the first or last one of a block. */
+/** Matches what looks like a BEGIN or END line of a block, even a mangled one. */
 const BROKEN_BOUNDARY = /^[^#]*(?:---(?:BEGIN|END)|CERTIFICATE---)/;
 const CERTIFICATE_LABEL = /^(?:TRUSTED |X509 )?CERTIFICATE$/;
 const BASE64 = /^[A-Za-z0-9+/=\s]*$/;
@@ -23,7 +23,7 @@ interface Block {
 
 /**
  * Text between the certificates, and blocks of other kinds such as keys, are left out.
- * @throws TlsError if there is no certificate, or with the line of a damaged one
+ * @throws TlsError if there is no certificate, or with the line of a corrupt one
  */
 export function readCertificates(part: TlsSettingsPart, pem: Buffer): X509Certificate[] {
   const certificates = blocksOf(part, pem)

@@ -34,7 +34,7 @@ export function secureContextOf(settings: TlsSettings): SecureContext {
   return context;
 }
 
-/** Whether connections with the same settings exist, so that the settings can be used. */
+/** Whether connections with the same settings exist, which proves that the settings are usable. */
 export function hasSecureContext(settings: TlsSettings): boolean {
   return sameContexts.get(digestOf(settings))?.deref() !== undefined;
 }
@@ -44,13 +44,13 @@ function contextWith(settings: TlsSettings): SecureContext {
   const existing = sameContexts.get(digest)?.deref();
   if (existing !== undefined) return existing;
   for (const [key, reference] of sameContexts) if (reference.deref() === undefined) sameContexts.delete(key);
-  // Node would use the undamaged part of a file without an error.
+  // Validated here, because Node would use the intact part of a corrupt file without an error.
   for (const pem of settings.authorities ?? []) readCertificates('authorities', pem);
   if (settings.identity !== undefined) readCertificates('certificate', settings.identity.certificate);
   const context = tlsLibrary().createSecureContext({
     ...contextOptions(settings),
     ciphers: cipherOption(settings),
-    // An intermediate authority in the file is trusted without its root. Node has this option from 20.18 and 22.9 on.
+    // An intermediate CA in the file is trusted without its root. Node has this option from 20.18 and 22.9 on.
     allowPartialTrustChain: settings.authorities !== undefined,
   });
   sameContexts.set(digest, new WeakRef(context));
@@ -90,7 +90,7 @@ function contextOptions(settings: TlsSettings | TlsServerSettings): SecureContex
   }
   if (authorities !== undefined) options.ca = [...authorities];
   if (sessionSeconds > 0) options.sessionTimeout = sessionSeconds;
-  // Clients do not use them. With the same options both sides of a server share a context.
+  // Clients do not use DH parameters, but with identical options a server's incoming and outgoing connections share a context.
   options.dhparam = server?.dhParameters ?? 'auto';
   return options;
 }

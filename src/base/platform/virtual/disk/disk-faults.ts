@@ -38,7 +38,7 @@ export class DiskFaults {
     return () => this.release(hang);
   }
 
-  /** The system tells of a read-only file system before any write. */
+  /** Whether the file system is read-only, which a real system reports before any write. */
   get isReadOnly(): boolean {
     return [...this.active.keys()].some(
       ({ operation, code, path }) => operation === 'write' && code === 'EROFS' && path === undefined,
@@ -49,7 +49,7 @@ export class DiskFaults {
     return this.hangs.size > 0 && this.hangOf(path) !== undefined;
   }
 
-  /** Calls back when an fsync of this path can return; at once if it does not hang. */
+  /** Calls back when an fsync of this path can return; immediately if it does not hang. */
   afterHang(path: string, run: () => void): void {
     const hang = this.hangOf(path);
     if (hang === undefined) run();

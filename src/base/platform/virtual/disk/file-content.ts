@@ -74,7 +74,7 @@ export class FileContent {
     this.hasFailedSync = true;
   }
 
-  /** An orderly reboot shows what a failed sync has lost. */
+  /** Simulates an orderly reboot, which reveals what a failed sync has lost. */
   dropCache(): void {
     if (!this.hasFailedSync) return;
     this.sync();

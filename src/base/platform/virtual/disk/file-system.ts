@@ -1,9 +1,9 @@
 /**
  * The disk of a virtual host. It survives the processes, and knows which content would survive a power failure.
  *
- * The rules are the strictest that POSIX allows: content is durable after a sync of the file, and a name (creation,
- * rename, removal) after a sync of its directory. A failed sync loses the bytes that it should have written. Creating and removing directories is durable at once. Paths are
- * absolute and normalised. Operations throw errors like those of the system.
+ * The rules are the strictest that POSIX allows: content is durable after a sync of the file, and a name (creation, rename, removal) after
+ * a sync of its directory. A failed sync loses the bytes that it should have written. Creating and removing directories is durable
+ * immediately. Paths are absolute and normalised. Operations throw errors like those of the system.
  */
 import type { InPlaceChange } from '../../in-place-replacement.js';
 import type { FileIdentity, FileStatus, OpenMode } from '../../platform.js';
@@ -55,7 +55,7 @@ export class FileSystem {
   /** The duration of an fsync, and of other operations. May be changed at any time. */
   syncLatency: Duration;
   latency: Duration;
-  /** The room that the disk reports. Only {@link faults} make it full. */
+  /** The free space that the disk reports. Only {@link faults} make it full. */
   freeBytes: number | null = null;
   private readonly directories = new Map<string, Directory>();
   private lastId = 0;
@@ -64,7 +64,7 @@ export class FileSystem {
   constructor(
     private readonly random: SeededRandom,
     options: FileSystemOptions = {},
-    /** Tells this disk's files and folders from copies on other disks. */
+    /** Distinguishes this disk's files and directories from copies on other disks. */
     private readonly name = '',
   ) {
     this.faults = new DiskFaults();
@@ -73,7 +73,7 @@ export class FileSystem {
     this.directories.set('/', this.newDirectory());
   }
 
-  /** The machine starts again, with another kernel. */
+  /** Records a reboot of the machine, which starts with a new page cache. */
   noteBoot(): void {
     this.boots++;
     for (const { files } of this.directories.values())

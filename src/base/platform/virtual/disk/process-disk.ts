@@ -1,7 +1,6 @@
 /**
- * The Disk of a process whose files are in memory. Each operation takes some time, is then applied, and then calls
- * back. If the process dies meanwhile, the operation is not applied. Blocking operations are applied at once and keep
- * the process busy for their duration.
+ * The Disk of a process whose files are in memory. Each operation takes some time, is then applied, and then calls back. If the process
+ * dies meanwhile, the operation is not applied. Blocking operations are applied immediately and keep the process busy for their duration.
  */
 import type {
   Disk,
@@ -215,7 +214,7 @@ export class ProcessDisk implements Disk {
   }
 
   /**
-   * For this folder: applies an operation after its duration, then calls back.
+   * Internal to the virtual disk: applies an operation after its duration, then calls back.
    * @param path decides whether an fsync hangs
    */
   perform<T>(
@@ -236,9 +235,9 @@ export class ProcessDisk implements Disk {
     });
   }
 
-  /** For this folder: applies a blocking operation. */
+  /** Internal to the virtual disk: applies a blocking operation. */
   block<T>(operation: DiskOperation, effect: () => T): T {
-    // The code of a process that asked to exit may still be running. It must not change the disk any more.
+    // The code of a process that has called exit may still be running. It must not change the disk any more.
     if (!this.owner.isAlive) throw new ProcessEndedError(this.owner);
     this.owner.stall(this.system.drawLatencyMs(operation));
     return effect();

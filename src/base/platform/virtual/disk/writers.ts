@@ -1,4 +1,4 @@
-/** Notices when a file of a virtual disk gets a second writer. That is always a fault of the program. */
+/** Detects when a file of a virtual disk gets a second writer, which is always a bug in the program. */
 
 /** The process that writes. Its files are closed when it ends. */
 export interface WritingProcess {
@@ -9,7 +9,7 @@ export interface WritingProcess {
 export class Writers {
   /** Called with a description of the fault. */
   onSecondWriter: (text: string) => void = () => undefined;
-  /** By open file, and by the path of a file that is being replaced. */
+  /** The current writers, keyed by open file, or by the path of a file that is being replaced. */
   private readonly present = new Map<object | string, { readonly process: WritingProcess }>();
 
   /** A process begins to write. Returns the function that ends this. */

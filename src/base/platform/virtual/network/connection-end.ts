@@ -154,11 +154,11 @@ export class ConnectionEnd implements Connection {
   }
 
   setNoDelay(): void {
-    // Small writes are never delayed.
+    // No effect, because the virtual network never delays small writes.
   }
 
   setKeepAlive(): void {
-    // An unreachable peer is only noticed when data is sent to it.
+    // No effect, because an unreachable peer is only noticed when data is sent to it.
   }
 
   end(): void {
@@ -209,7 +209,7 @@ export class ConnectionEnd implements Connection {
     this.outgoing = new Pipe(this.owner.world, flow, ends);
   }
 
-  /** Tells the peer that this kernel has accepted the connection. */
+  /** Notifies the peer that this kernel has accepted the connection. */
   confirm(): void {
     this.outgoing?.send({ kind: 'established' });
   }
@@ -225,7 +225,7 @@ export class ConnectionEnd implements Connection {
     if (this.state !== State.Closed) this.close(error);
   }
 
-  /** Breaks the connection at both ends at once, without a message through the network. */
+  /** Breaks the connection at both ends simultaneously, without a message through the network. */
   cut(isOneSided = false): void {
     const { peer } = this;
     this.fail(systemError('ECONNRESET', 'read'));

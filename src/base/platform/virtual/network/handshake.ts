@@ -1,7 +1,4 @@
-/**
- * A connection request in transit. A partition holds it, the kernel of the target host answers it, and it fails after a
- * timeout.
- */
+/** A connection request in transit. A partition holds it, the kernel of the target host responds to it, and it fails after a timeout. */
 import type { Address } from '../../platform.js';
 import type { VirtualHost } from '../host.js';
 import { systemError } from '../system-error.js';

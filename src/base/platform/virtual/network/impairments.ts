@@ -1,4 +1,4 @@
-/** Links that work in part. They affect only packets between two hosts. */
+/** Partly working links, which drop some packets. They affect only packets between two hosts. */
 import type { SeededRandom } from '../seeded-random.js';
 import type { Party } from './party.js';
 
@@ -13,9 +13,9 @@ export interface Impairment {
   readonly sourcePort?: number;
   readonly destinationPort?: number;
   readonly largerThanBytes?: number;
-  /** As a stateful firewall, it spares established connections. */
+  /** Like a stateful firewall, the impairment spares established connections. */
   readonly isOnlyForHandshakes?: boolean;
-  /** The probability that such a packet is lost. Without it all are, and their connection stalls until the impairment ends. */
+  /** The probability that a matching packet is lost. If absent, all are lost, and their connection stalls until the impairment ends. */
   readonly loss?: number;
 }
 

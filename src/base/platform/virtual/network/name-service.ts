@@ -4,11 +4,11 @@ import { systemError } from '../system-error.js';
 import type { VirtualProcess } from '../virtual-process.js';
 
 export interface LookUpFault {
-  /** The names that it affects; null: all. */
+  /** The names that the fault affects; null for all. */
   readonly names: readonly string[] | null;
-  /** How long a look-up takes. */
+  /** How long a lookup takes. */
   readonly delayMs: number;
-  /** Whether the look-up then fails. */
+  /** Whether the lookup then fails. */
   readonly fails: boolean;
 }
 
@@ -28,7 +28,7 @@ export class NameService {
     return this.addresses.get(name) ?? null;
   }
 
-  /** @returns a function that ends the fault; look-ups that have begun are still affected */
+  /** @returns a function that ends the fault; lookups that have begun are still affected */
   addFault(fault: LookUpFault): () => void {
     this.faults.add(fault);
     return () => this.faults.delete(fault);

@@ -21,7 +21,7 @@ import { SharedAddresses } from './shared-addresses.js';
 const DEFAULT_LATENCY_MS = 0.5;
 const DEFAULT_LOOPBACK_LATENCY_MS = 0.05;
 const DEFAULT_SOCKET_BUFFER_BYTES = 256 * 1024;
-/** The most that a Node socket reads in one call. */
+/** The maximum that a Node socket reads in one call. */
 const LARGEST_CHUNK_BYTES = 64 * 1024;
 /** Linux's limits with its default settings (tcp_syn_retries 6, tcp_retries2 15). */
 const CONNECT_TIMEOUT_MS = 127_000;
@@ -33,7 +33,7 @@ const LOOPBACK_ADDRESSES: ReadonlySet<string> = new Set(['127.0.0.1', '::1']);
 export class VirtualNetwork {
   /** The bytes that a kernel accepts in one direction of a connection before the receiver has read them. */
   socketBufferBytes: number;
-  /** Whether input is delivered in random pieces instead of all at once. */
+  /** Whether input is delivered in random pieces instead of in one piece. */
   splitChunks = false;
   /** The time after which a connection attempt fails. */
   connectTimeoutMs = CONNECT_TIMEOUT_MS;
@@ -107,7 +107,7 @@ export class VirtualNetwork {
     this.releaseHeld();
   }
 
-  /** Resets all connections between two sides, or all of one side, at both ends at once or only at the left one. */
+  /** Resets all connections between two sides, or all of one side, either at both ends or only at the left one. */
   cut(left: Names, right: Names | null = null, isOneSided = false): void {
     const onLeft = toSet(left);
     const onRight = right === null ? null : toSet(right);
@@ -118,7 +118,7 @@ export class VirtualNetwork {
     }
   }
 
-  /** A firewall forgets the present connections between two sides, and drops their packets for ever. New connections work. */
+  /** A firewall forgets the current connections between two sides, and drops their packets forever. New connections work. */
   drop(left: Names, right: Names): void {
     const [onLeft, onRight] = [toSet(left), toSet(right)];
     for (const connection of this.connections) {

@@ -35,7 +35,7 @@ function sizeOf(segment: Segment | undefined): number {
 
 export class Pipe {
   private inTransit: InTransit[] = [];
-  /** The number of segments at the beginning that a block holds. */
+  /** The number of segments at the front that a partition is holding. */
   private heldCount = 0;
   private heldSinceMs = 0;
   /** One event for each segment that is not held, in order. Each event delivers the first segment. */

@@ -9,7 +9,7 @@ export interface AddressSharing {
   readonly port: number;
   /** The address of the peer, as the accepting process sees it. */
   readonly peerAddress: string;
-  /** Its own address, as it sees it; absent: the address that the peer has connected to. */
+  /** The accepting process's own address, as that process sees it. Default: the address that the peer has connected to. */
   readonly ownAddress?: string;
 }
 

@@ -21,7 +21,7 @@ import {
 /** The numbers that {@link EntryCursor.mark} stores. */
 export const MARK_LENGTH = 3;
 
-/** A search takes several times as long as so many steps. */
+/** A search takes several times as long as stepping over this many entries. */
 const NEAR_ENTRIES = 8;
 
 const probed = new StreamId();
@@ -139,7 +139,7 @@ export class EntryCursor {
     return this.seek(id) && this.id.compare(id) === 0;
   }
 
-  /** The number of entries from the current one to an id, but at most `most`. The position stays. */
+  /** The number of entries from the current one to an id, but at most `maxCount`. The position does not change. */
   countTo(bound: StreamId, most: number, isBackwards = false): number {
     const { chunkIndex, node, start } = this;
     let count = 0;

@@ -7,7 +7,7 @@ export class DeletedPendingIds {
   leadingCount = 0;
   readonly inner: string[] = [];
   private isLeading = true;
-  /** The least pending id that the walk has not passed. */
+  /** The lowest pending id that the walk has not passed. */
   private next: StreamId | null;
 
   constructor(private readonly stream: Stream) {

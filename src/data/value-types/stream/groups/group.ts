@@ -4,12 +4,12 @@ import type { Totals } from '../large-stream.js';
 import { StreamId } from '../stream-id.js';
 import { PendingEntries } from './pending-entries.js';
 
-/** The objects of a group on V8's heap. */
+/** The size of a group's objects on V8's heap. */
 const OWN_BYTES = 768;
 
 export interface Consumer {
   readonly name: string;
-  /** Stands for the consumer in the pending entries. */
+  /** Identifies the consumer in the pending entries. */
   readonly number: number;
   /** The time of the last attempt to read or claim entries. */
   seenAtMs: number;

@@ -181,7 +181,7 @@ export class PendingEntries {
     this.byTime?.free();
   }
 
-  /** Adds the entry in `idKey` to those of an owner, or takes it away. */
+  /** Adds the entry in `idKey` to an owner's entries, or removes it from them. */
   private count(owner: number, change: 1 | -1): void {
     const consumer = this.consumers[owner];
     if (consumer === null) {

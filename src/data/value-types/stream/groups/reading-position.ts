@@ -49,7 +49,7 @@ export function lagOf(stream: Stream, { entriesRead, lastDeliveredId }: Group): 
   return read === null ? null : entriesAdded - read;
 }
 
-/** A count of read entries that a client has given: no group has read more entries than were added. */
+/** Clamps a count of read entries that a client has given, because no group can have read more entries than were added. */
 export function possibleEntriesRead(stream: Stream, entriesRead: number | null): number | null {
   return entriesRead === null ? null : Math.min(entriesRead, stream.entriesAdded);
 }

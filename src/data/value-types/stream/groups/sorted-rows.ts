@@ -21,13 +21,13 @@ const MOST_ROWS = 256;
 const PAGE_OBJECT_BYTES = 160;
 const NO_WORDS: Int32Array = new Int32Array(0);
 
-/** It is replaced before a table gets a page. */
+/** The shared empty page list. It is replaced before a table gets a page. */
 const NO_PAGES: Page[] = [];
 
 interface Page {
   readonly block: Buffer;
   readonly words: Int32Array;
-  /** The words of the rows. */
+  /** The range of words that the page's rows occupy. */
   start: number;
   end: number;
   isShared: boolean;

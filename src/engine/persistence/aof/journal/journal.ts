@@ -20,9 +20,9 @@ import { withJournal } from '../manifest.js';
 import { presentSegments, segmentPaths } from './files.js';
 import { BLOCK_BYTES, encodeRecord, LAP_BYTES, recordBytes, type PendingWrite } from './records.js';
 
-/** A segment grows by its size, up to this. The fsync after each step is as slow as that of an append. */
+/** A segment doubles, but grows by at most this much at a time. The fsync after each step is as slow as that of an append. */
 const LARGEST_GROWTH_BYTES = 256 * 1024;
-/** After an error the journal is left alone for this time. */
+/** After an error the journal is not used for this long. */
 const RETRY_MS = 30_000;
 const ZEROS = Buffer.alloc(BLOCK_BYTES);
 
@@ -30,7 +30,7 @@ interface Segment {
   readonly handle: FileHandle;
   sizeBytes: number;
   usedBytes: number;
-  /** The position of the log after its last record. */
+  /** The position of the AOF after its last record. */
   endPosition: number;
 }
 
@@ -43,7 +43,7 @@ export class Journal {
   private checkpointPosition = 0;
   private record = NO_BYTES;
 
-  /** @param onSynced the last write is durable, or else needs an fsync of the AOF */
+  /** @param onSynced called when the last write is durable, or else needs an fsync of the AOF */
   constructor(
     private readonly server: Server,
     private readonly directory: LogDirectory,
@@ -56,7 +56,7 @@ export class Journal {
 
   /**
    * Copies a write, and begins its fsync. All earlier writes must be durable. Returns false if the AOF must be synced instead.
-   * @param position that of the log before the write
+   * @param position that of the AOF before the write
    */
   append(sequence: number, offset: number, position: number, write: PendingWrite): boolean {
     const { knobs, platform } = this.server;
@@ -85,7 +85,7 @@ export class Journal {
     return true;
   }
 
-  /** An fsync of the AOF begins, which covers all records so far. */
+  /** Called when an fsync of the AOF begins, which covers all records so far. */
   beginCheckpoint(): void {
     const { segments } = this;
     if (!this.isUsable || segments[0].usedBytes === 0) return;
@@ -94,7 +94,7 @@ export class Journal {
     segments[0].usedBytes = 0;
   }
 
-  /** The AOF itself is durable up to this position of the log. */
+  /** Called when the AOF itself is durable up to this position. */
   endCheckpoint(position: number): void {
     this.checkpointPosition = Math.max(this.checkpointPosition, position);
   }
@@ -107,7 +107,7 @@ export class Journal {
     else done(null);
   }
 
-  /** The AOF has synced all records. */
+  /** Whether all records are also synced in the AOF itself. */
   get isCovered(): boolean {
     return this.segments.every(({ endPosition }) => endPosition <= this.checkpointPosition);
   }
@@ -175,7 +175,7 @@ export class Journal {
   }
 }
 
-/** Block by block, because the kernel would cache a longer write in larger pages, whose fsync takes longer. */
+/** Grows a segment block by block, because the kernel would cache a longer write in larger pages, whose fsync takes longer. */
 function grow(segment: Segment): void {
   const sizeBytes = segment.usedBytes + Math.min(segment.usedBytes, LARGEST_GROWTH_BYTES);
   for (let at = segment.usedBytes; at < sizeBytes; at += BLOCK_BYTES) segment.handle.writeSync(ZEROS);

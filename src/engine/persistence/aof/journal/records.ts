@@ -37,7 +37,7 @@ export interface PendingWrite {
 export interface JournaledBytes {
   readonly sequence: number;
   readonly offset: number;
-  /** The checksum of the increment before them. It shows whether they belong to a file. */
+  /** The checksum of the increment before these bytes. It shows whether they belong to a file. */
   readonly prefixChecksum: number;
   readonly bytes: Buffer;
 }
@@ -72,8 +72,8 @@ function follows({ sequence, offset }: JournaledBytes, earlier: JournaledBytes):
 }
 
 /**
- * Whether a valid record lies behind an invalid one of its lap. Each is synced before the next is written, so that is no torn write. Only
- * the first record of a new lap can leave the rest of the former lap like that, and then the other segment has later records.
+ * Whether a valid record follows an invalid one of the same lap. Each record is synced before the next is written, so that cannot be a torn
+ * write. Only the first record of a new lap can leave the rest of the former lap like that, and then the other segment has later records.
  */
 export function isCorruptJournal(segments: readonly Buffer[]): boolean {
   const decoded = segments.map(decodeSegment);

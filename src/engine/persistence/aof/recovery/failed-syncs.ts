@@ -1,8 +1,9 @@
 /**
  * Remembers the increments whose fsync has failed. Linux drops the unwritten pages, and later fsyncs succeed without them. Reads come from
- * its cache, so nothing shows the hole before a reboot. Such a file must be replaced, also by a later process.
+ * its cache, so nothing shows the hole before a reboot. Such a file must be replaced, even by a later process.
  *
- * The marker is an empty file, `<appendfilename>.<sequence>.failed-sync-<synced bytes>`, because a disk that takes no data may take a name.
+ * The marker is an empty file, `<appendfilename>.<sequence>.failed-sync-<synced bytes>`, because a disk that accepts no data may still
+ * accept a name.
  */
 import { basename, dirname } from 'node:path';
 import type { Disk, FileHandle } from '../../../../base/platform/platform.js';
@@ -40,7 +41,10 @@ export class FailedSyncs {
     });
   }
 
-  /** The caller reports the failed fsync. A file system that takes no marker either must be mounted again, which exposes the hole. */
+  /**
+   * Creates the marker. The caller reports the failed fsync. A file system that refuses the marker too must be remounted, which exposes the
+   * hole.
+   */
   record(sequence: number, syncedBytes: number, done: () => void): void {
     const { disk, prefix } = this;
     try {

@@ -88,7 +88,9 @@ export class IncrementCopy {
     return knownBytes === 0 && mismatchEnd === null ? reader.wholeBytes : knownBytes;
   }
 
-  /** Writes in later files depend on those behind the hole, so then the load reports it too. */
+  /**
+   * Truncates the copy before the hole. If later files have writes, they depend on those after the hole, so the load then reports it too.
+   */
   private cutHole(copy: TemporaryFile, done: Done): void {
     const { server, directory, increment, intactBytes } = this;
     const isLast = directory.manifest.increments.every(

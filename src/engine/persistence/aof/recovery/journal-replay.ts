@@ -23,7 +23,7 @@ const LOSS = ', so the AOF may lack the last synced writes';
  * - `obsolete`: the journal is empty, or a rewrite has replaced its increment.
  * - `missing`: the manifest names the increment, but there is no such file.
  * - `mismatch`: the increment or the manifest is not the one that was journaled.
- * - `complete`, `short`, `zeroed`: the increment has all journaled bytes, lacks their end, or has zeros in the place of some.
+ * - `complete`, `short`, `zeroed`: the increment has all journaled bytes, lacks their end, or has zeros instead of some.
  */
 export type JournalState = 'obsolete' | 'missing' | 'mismatch' | 'complete' | 'short' | 'zeroed';
 
@@ -41,7 +41,7 @@ export class JournalReplay {
     private readonly report: (text: string) => void,
   ) {}
 
-  /** The journal must be kept, although it cannot be used any further. */
+  /** Whether the journal must be kept for its writes, although it cannot be applied. */
   get mayHaveOtherWrites(): boolean {
     return this.state === 'mismatch' || this.corruption !== null;
   }
@@ -52,7 +52,7 @@ export class JournalReplay {
     return journaled?.sequence === sequence ? journaled.offset + journaled.bytes.length : 0;
   }
 
-  /** Only reads. */
+  /** Compares the journal with the AOF, without changing either. */
   compare({ increments, incrementSequence, journal }: Manifest, done: Done): void {
     const { disk, manifestPath } = this;
     let journaled: JournaledBytes | null;
@@ -76,7 +76,7 @@ export class JournalReplay {
     done(null);
   }
 
-  /** Adds the bytes that {@link compare} has missed, and syncs the increment. No server may be using the files. */
+  /** Adds the bytes that {@link compare} has found missing, and syncs the increment. No server may be using the files. */
   apply(done: Done): void {
     const { disk, manifestPath, state, target } = this;
     if (target === null) return done(null);

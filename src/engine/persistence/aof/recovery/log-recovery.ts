@@ -1,6 +1,6 @@
 /**
- * Repairs an AOF before a start reads it: completes it from its journal, and replaces the increments whose fsync has failed. The journal and
- * the markers go last, so a crash in between repeats the steps.
+ * Repairs an AOF before a start reads it: completes it from its journal, and replaces the increments whose fsync has failed. The journal
+ * and the markers are removed last, so a crash in between repeats the steps.
  */
 import { isSystemError, systemErrorText } from '../../../../base/platform/system-errors.js';
 import type { Server } from '../../../server/server.js';
@@ -31,7 +31,7 @@ export class LogRecovery {
     this.replay = new JournalReplay(platform.disk, directory.manifestPath, (text) => log.warning(text));
   }
 
-  /** @param done gets the reason why the server must not start, or null. After an orderly stop it is called at once. */
+  /** @param done gets the reason why the server must not start, or null. After an orderly stop it is called immediately. */
   run(done: (problem: string | null) => void): void {
     const { server, directory, loading, replay } = this;
     if (!server.config.values.appendonly) return done(null);
@@ -48,7 +48,7 @@ export class LogRecovery {
       if (!isSystemError(error)) throw error;
       return done(describe(error));
     }
-    // The journal stays with the files of a log whose manifest is missing.
+    // The journal stays with the files of an AOF whose manifest is missing.
     if (isEmptyManifest(directory.manifest)) return done(null);
     const finish = (problem: string | null): void => {
       server.beginTurn();
@@ -59,7 +59,7 @@ export class LogRecovery {
     loading.begin(0, false);
     const repair: Done = (error) => (error === null ? this.replace(failures, end) : end(error));
     replay.compare(directory.manifest, (error) => {
-      // The load reports a missing file, and the journal stays for its return.
+      // The load reports a missing file, and the journal is kept in case the file is restored.
       if (error !== null || replay.state === 'missing') return end(error);
       const { corruption } = replay;
       if (corruption !== null && directory.manifest.journal.length > 0 && hasOnlyCopy(server))

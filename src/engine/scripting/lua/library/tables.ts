@@ -60,7 +60,7 @@ function insert(args: LuaValue[], machine: Machine): LuaValue[] {
   return [];
 }
 
-/** Moves the elements from a position up to 0 by one. It visits the keys, because the position may be far below 0. */
+/** Shifts the elements from a position up to index 0 by one. It iterates over the keys, because the position may be far below 0. */
 function moveUpBelowOne(table: LuaTable, position: number): void {
   const keys: number[] = [];
   table.forEach((key) => {

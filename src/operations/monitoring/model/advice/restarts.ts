@@ -1,4 +1,7 @@
-/** The start of a server that is down. Replicas without guards copy whatever their master comes back with, so that start is not always safe. Pure. */
+/**
+ * Advice on starting a server that is down. Replicas without guards copy whatever their master comes back with, so that start is not always
+ * safe. Pure.
+ */
 import type { Scene } from '../findings/rule.js';
 import { failsOverOnRefusal, isGuarded, lacksDataset } from '../guards.js';
 import type { Group, Peer } from '../topology.js';

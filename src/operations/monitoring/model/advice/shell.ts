@@ -1,4 +1,4 @@
-/** Writes the steps for manually configured instances. It names a server program of Vedette only where Vedette runs. Pure. */
+/** Writes the steps of advice for manually configured instances. It names a server program of Vedette only where Vedette runs. Pure. */
 import { partsOf } from '../../../../client/reply-text.js';
 import type { Readings } from '../../reading/reading.js';
 import { isVedette, type Peer, type Server } from '../topology.js';
@@ -30,7 +30,7 @@ export class Shell {
   /** Whether `vedette serve` configures the instances, and would undo a manual change. */
   readonly isManaged: boolean = false;
 
-  /** @param cliWords the words that begin a command of vedette-cli, with the options for TLS */
+  /** @param cliArgs the start of a vedette-cli command line, with the TLS options */
   constructor(
     private readonly cliWords: readonly string[],
     private readonly readings: Pick<Readings, 'mode' | 'logins' | 'byAddress'>,
@@ -51,7 +51,10 @@ export class Shell {
     return this.send('repairs', instance, words);
   }
 
-  /** A command that can lose data. @param warning names these data, and ends with a colon */
+  /**
+   * A command that can lose data.
+   * @param warning names these data, and ends with a colon
+   */
   discard(warning: string, instance: Addressee, ...words: Words): Step[] {
     return [advice(warning), this.send('discards', instance, words)];
   }
@@ -74,7 +77,10 @@ export class Shell {
     return this.setNow(master, 'maxmemory', megabytes(limitBytes), purpose);
   }
 
-  /** Corrects the address that an instance announces. @param words the command, which ends with the directive for the IP address */
+  /**
+   * Corrects the address that an instance announces.
+   * @param args the command, which ends with the directive for the IP address
+   */
   announce(_instance: Peer, words: readonly string[]): Step {
     const directive = words.at(-1)!;
     return advice(
@@ -163,7 +169,10 @@ export class Shell {
     return command('vedette-cli', [...login, '--cluster', ...words], effect, this.cliWords);
   }
 
-  /** Null unless all known instances of this role are Vedette's, because another program would change the engine. */
+  /**
+   * A command line that starts an instance. Null unless all known instances of this role are Vedette's, because another program would
+   * change the engine.
+   */
   private template(role: 'server' | 'sentinel', ...args: readonly (string | number)[]): string | null {
     const known = [...this.readings.byAddress.values()].filter(
       ({ kind, lastAnswer }) => lastAnswer !== null && (kind === 'sentinel') === (role === 'sentinel'),
@@ -172,7 +181,7 @@ export class Shell {
   }
 }
 
-/** The command is renamed, or this user may not send it. */
+/** Whether CONFIG is renamed, or this user may not send it. */
 function refusesConfig({ answer }: Peer): boolean {
   return answer?.settings.size === 0;
 }

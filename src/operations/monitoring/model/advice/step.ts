@@ -1,6 +1,6 @@
 /** Advice as data. People get its sentences and command lines, and tests perform its actions. Pure. */
 
-/** `discards`: it can lose data, and the text before it says so. */
+/** What a step does. `discards`: it can lose data, and the text before it says so. */
 export type Effect = 'inspects' | 'repairs' | 'discards';
 
 export interface CommandAction {
@@ -20,7 +20,7 @@ export interface ProcessAction {
 
 export type Action = CommandAction | ProcessAction;
 
-/** A command that is safe to paste, because words from other processes are quoted. */
+/** A command that is safe to paste, because values from other processes are quoted. */
 export interface CommandStep {
   readonly kind: 'command';
   readonly line: string;
@@ -29,11 +29,11 @@ export interface CommandStep {
 
 export interface Sentence {
   readonly kind: 'advice';
-  /** It ends with a colon if it introduces a command. */
+  /** The sentence, which ends with a colon if it introduces a command. */
   readonly text: string;
   /** For the findings in the JSON: a command with words in capitals for the unknown values. */
   readonly line: string | null;
-  /** The setting that it changes. */
+  /** The setting that this step changes. */
   readonly setting?: string;
   readonly action?: ProcessAction;
 }
@@ -44,7 +44,7 @@ export function advice(text: string, template: string | null = null): Sentence {
   return { kind: 'advice', text, line: template };
 }
 
-/** @param typed the words with which this operator starts the program */
+/** @param typed the command line with which this operator starts the program */
 export function command(
   program: CommandAction['program'],
   args: readonly (string | number)[],
@@ -67,7 +67,7 @@ export function processStep(
   return { ...advice(text), action: { kind, effect, targets } };
 }
 
-/** A sentence in the place of a command that has words in capitals. */
+/** Replaces a command that has placeholders in capitals with a sentence. */
 export function inWords(text: string, step: Step): Step {
   return step.kind === 'command' ? advice(text, step.line) : step;
 }

@@ -12,22 +12,25 @@ import { concernedBy, type Draft } from './draft.js';
 export interface Absence {
   readonly name: string;
   readonly addresses: readonly string[];
-  /** Null if nobody has seen it fail. */
+  /** When the instance failed; null if nobody has seen it fail. */
   readonly sinceMs: number | null;
-  /** It has failed no later than this. */
+  /** The instance has failed no later than this. */
   readonly lastHeardMs: number | null;
   readonly reason: string;
   readonly evidence: readonly Fact[];
-  /** Gets the names of all that have failed together with it. */
+  /** Builds the advice, given the names of all instances that have failed together with this one. */
   readonly steps: (names: readonly string[]) => readonly Step[];
 }
 
 export const REPAIR_NAME_SERVER = advice('Fix DNS, or run this command on another machine.');
-/** Each of these tells more about a member that seems to be down. */
+/** The findings that say more about an instance that seems to be down. */
 const BETTER_CODES = ['member-trouble', 'left-over-sentinels', 'unreachable-address'];
-/** The others have last heard of members that fail together within this time. */
+/** Instances that were last heard from within this time count as having failed together. */
 const TOGETHER_MS = 10_000;
-/** The same for instances on one host. A failover makes the sentinels count anew for its server, but not for its sentinel. */
+/**
+ * The window for instances on one host. It is longer because a failover restarts the sentinels' count for its server, but not for its
+ * sentinel.
+ */
 const TOGETHER_ON_HOST_MS = 60_000;
 
 export function absentInstances(scene: Scene): Absence[] {
@@ -82,14 +85,14 @@ export function absenceCauses(
   });
 }
 
-/** Null unless the time is known to be right for each of them. */
+/** The time at which several instances failed; null unless it is known to be right for each of them. */
 function commonTimeOf(alike: readonly Absence[]): number | null {
   const [{ sinceMs: firstMs }] = alike;
   const isCommon = alike.every(({ sinceMs }) => (sinceMs ?? Infinity) - (firstMs ?? 0) <= TOGETHER_MS);
   return isCommon ? firstMs : null;
 }
 
-/** The earliest comes first. */
+/** Groups the absences into failure events, earliest first. */
 function byEvent(absences: readonly Absence[], onHostMs: number): Absence[][] {
   const timeOf = ({ sinceMs, lastHeardMs }: Absence): number =>
     sinceMs ?? lastHeardMs ?? Number.MAX_SAFE_INTEGER;

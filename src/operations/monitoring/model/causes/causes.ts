@@ -21,7 +21,7 @@ export function rootsIn(
 }
 
 /**
- * The gravest first. Among equals data at stake come first, and a known cause comes before a symptom.
+ * Sorts the causes, the most severe first. Among equals, data at risk come first, and a known cause comes before a symptom.
  * @param nameOf the name of the instance or member at an address
  */
 export function causesOf(drafts: readonly Draft[], nameOf: (address: string) => string): Cause[] {

@@ -1,10 +1,10 @@
-/** The causes that are replicas which load or copy their data. A restart would begin that again. Pure. */
+/** The causes that are replicas which are loading or in a full resynchronization. A restart would start that again. Pure. */
 import type { Scene } from '../findings/rule.js';
 import { advice } from '../advice/step.js';
 import { isGettingData } from '../replica-facts.js';
 import type { Draft } from './draft.js';
 
-/** Each takes the place of the finding about that replica's link, so the same blames lead to it. */
+/** Each syncing replica replaces the finding about its link, so that the same references lead to it. */
 export function withCopies(drafts: readonly Draft[], { groups }: Scene): Draft[] {
   const replicas = groups.flatMap(({ replicas, verdict }) =>
     verdict.outage === null ? replicas.filter(isGettingData) : [],

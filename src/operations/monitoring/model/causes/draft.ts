@@ -1,11 +1,11 @@
-/** A cause while it is made. Its lists of members and targets still have addresses. */
+/** A cause under construction. Its lists of instances and targets still have addresses instead of names. */
 import type { Observation } from '../findings/rule.js';
 import { SEVERITIES, type FindingCode } from '../status.js';
 
 export interface Draft extends Observation {
-  /** Those of the findings that it stands for. */
+  /** The codes of the findings that this cause stands for. */
   readonly codes: readonly FindingCode[];
-  /** The title names the members. */
+  /** Whether instances are down, so that the title names them. */
   readonly isAbsence?: boolean;
   readonly sinceMs?: number | null;
 }

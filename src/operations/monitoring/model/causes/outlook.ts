@@ -55,12 +55,12 @@ function outage(scene: Scene): string {
     return `Clients that ask the sentinels${where} are sent to a replica, and cannot write.`;
   const successors = stopped.flatMap((group) => {
     const { master, replicas, limits, verdict, isOverdue } = group;
-    // In durable mode a copy that is away, or the master's own, may have writes that the best replica lacks.
+    // In durable mode a replica that is away, or the master itself, may have writes that the best replica lacks.
     const isReplaced = limits.membersOnly
       ? !master.isAlive &&
         replicas.every(({ isAlive, info }) => isAlive && !info.get('durable_awaited_copies'))
       : !master.isAlive || master.isSuspected;
-    // The nodes do not mark one without an address as failed.
+    // The nodes do not mark a master without an address as failed.
     const isComing = isReplaced && !isOverdue && (hasAddress(master) || master.isSuspected);
     return isComing && verdict.successor !== null ? nameIn(group, verdict.successor) : [];
   });

@@ -90,14 +90,14 @@ function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
       ],
       explains: [
         ...effectsAt([node], 'unreachable-address', 'disagreement', 'broken-replication'),
-        // The others keep a link to only one of the two.
+        // The other nodes keep a link to only one of two nodes with the same id.
         ...groupsThatNeed(node, scene).flatMap(failoverEffects),
       ],
     };
   }
 }
 
-/** The others drop the address of a node when another id answers there. */
+/** Finds nodes that have lost their nodes.conf. The others drop a node's address when another id responds there. */
 function* lostNodeFiles(scene: Scene): Iterable<Observation> {
   for (const node of nodesIn(scene)) {
     if (node.isAlive || (hasAddress(node) && node.problem?.kind !== 'unexpected')) continue;
@@ -131,7 +131,7 @@ function* lostNodeFiles(scene: Scene): Iterable<Observation> {
   }
 }
 
-/** Giving all slots to such a node would make a second cluster. */
+/** Finds nodes that know no other. Giving all slots to one would create a second cluster. */
 function* loneNodes(scene: Scene): Iterable<Observation> {
   const nodes = nodesIn(scene);
   for (const node of nodes) {

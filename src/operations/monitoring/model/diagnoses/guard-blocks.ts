@@ -94,7 +94,7 @@ function* blockedPromotions({ groups, shell }: Scene): Iterable<Observation> {
 interface PromotionBlock {
   readonly reason: string;
   readonly source: string;
-  /** The instance that takes the override. */
+  /** The instance that receives the override command. */
   readonly at: Peer;
   readonly words: readonly string[];
 }
@@ -126,7 +126,7 @@ function holdOf(replica: Server, group: Group): (Hold & { readonly sentinel: Pee
 function* serversAhead(scene: Scene): Iterable<Observation> {
   for (const group of sentinelGroups(scene)) {
     const { master, replicas } = group;
-    // A holder is about to replace the master.
+    // Skip a replica with the master's lost data, because it is about to replace the master.
     for (const replica of replicas.filter(({ answer, isHolder }) => answer !== null && !isHolder)) {
       const hold = holdOf(replica, group);
       if (hold?.kind !== 'ahead' || !master.isAlive) continue;

@@ -10,7 +10,7 @@ import { keyCount } from '../writes.js';
 
 /** INFO rounds both times to seconds. */
 const ROUNDING_SECONDS = 2;
-/** The settings of other logins than that of a replica. */
+/** The settings that are for other logins than a replica's. */
 const OTHER_LOGINS: readonly (string | undefined)[] = ['auth-pass', 'requirepass'];
 
 export function* lostHistories({ groups }: Scene): Iterable<Observation> {

@@ -34,7 +34,7 @@ export function isLoopback(address: string): boolean {
   return leadsToOwnMachine(partsOf(address).host);
 }
 
-/** Whether the sentinels of a master are known to be more than they count themselves. */
+/** Whether a master is known to have more sentinels than they count themselves. */
 export function mayMissOthers(group: JudgedGroup, scene: Scene): boolean {
   const rules = [loopbackMasters, copiedFiles, splitSentinels];
   return group.votes.known < MIN_SENTINELS || rules.some((rule) => [...rule(scene)].length > 0);
@@ -220,7 +220,7 @@ function* unknownMasters(scene: Scene): Iterable<Observation> {
   }
 }
 
-/** Vedette's sentinels report others with their id. Stock ones show it in the names of their connections. */
+/** Finds sentinels that share an id. Vedette's report such twins, and stock ones show their id in the names of their connections. */
 function* copiedFiles(scene: Scene): Iterable<Observation> {
   const sentinels = [...scene.readings.byAddress.values()].filter(({ kind }) => kind === 'sentinel');
   const groups = sentinelGroups(scene);

@@ -157,7 +157,7 @@ function* refusedPeers(scene: Scene): Iterable<Observation> {
   }
 }
 
-/** Nobody lists them, so they are not asked. */
+/** Finds sentinels that have not proved the password. Nobody lists them, so they are not queried. */
 function* unverifiedPeers(scene: Scene): Iterable<Observation> {
   for (const group of sentinelGroups(scene)) {
     const listed = addressesOf(group.voters);

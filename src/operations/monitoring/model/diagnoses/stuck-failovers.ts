@@ -33,7 +33,7 @@ export function* stuckFailovers({ groups, shell }: Scene): Iterable<Observation>
   }
 }
 
-/** A promotion beside a master that only this program cannot reach would split the group. */
+/** Whether the master is really gone. A promotion beside a master that only this program cannot reach would split the group. */
 function isGone({ master, replicas }: JudgedGroup): boolean {
   const { isAlive, problem, isSuspected } = master;
   if (isAlive || problem?.isUnresolved === true || problem?.isDropped === true) return false;
@@ -118,7 +118,7 @@ function promotionSteps(group: JudgedGroup, replica: Candidate, shell: Shell): S
   ];
 }
 
-/** Vedette's sentinels can override more than stock ones, and none acts in TILT mode. */
+/** The sentinel to send the override to. Vedette's can override more than stock ones, and none acts in TILT mode. */
 function leaderFor(group: JudgedGroup, replica: Candidate): Peer {
   const rankOf = (sentinel: Peer): number =>
     4 * Number((orderCheck(sentinel, group.name, replica)?.code ?? 'ok') !== 'ok') +

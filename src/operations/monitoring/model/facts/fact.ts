@@ -4,7 +4,7 @@ import type { Peer } from '../topology.js';
 export interface Fact {
   /** A statement, such as `10.0.0.1:6379 accepts writes`. */
   readonly claim: string;
-  /** Null: unknown. */
+  /** Whether the claim holds; null if that is unknown. */
   readonly value: boolean | null;
   /** Where the value comes from, or why it is unknown. */
   readonly source: string;
@@ -12,7 +12,7 @@ export interface Fact {
   readonly observedMs: number | null;
 }
 
-/** @param witness the instance whose answer, or lack of one, shows it */
+/** @param observer the instance whose response, or lack of one, shows the fact */
 export function fact(
   witness: Pick<Peer, 'observedMs'>,
   claim: string,

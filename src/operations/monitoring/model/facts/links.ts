@@ -5,7 +5,10 @@ import { fieldsFor, isPingRefused, isReached, OVERDUE_PING_MS, viewOf } from '..
 import type { Peer, Server } from '../topology.js';
 import { fact, type Fact } from './fact.js';
 
-/** A master keeps listing the replica on a machine without power, whose address may fail immediately with "No route to host". */
+/**
+ * A replica counts as dead after this silence. A master keeps listing the replica on a machine without power, whose address may fail
+ * immediately with "No route to host".
+ */
 const DEAD_LINK_SECONDS = 3;
 
 /** Whether a sentinel gets replies from a server or another sentinel. An error is a reply. */

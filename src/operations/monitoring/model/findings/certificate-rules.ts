@@ -6,7 +6,7 @@ import { advice } from '../advice/step.js';
 
 export const CERTIFICATE_RULES: readonly Rule[] = [endingCertificates, refusedTlsFiles];
 
-/** Long enough for a manual renewal. conf/alerts.yml has the same time. */
+/** How long before its expiry a certificate is reported: enough for a manual renewal. conf/alerts.yml has the same time. */
 const CERTIFICATE_NOTICE_MS = 14 * 24 * 60 * 60 * 1000;
 
 function* endingCertificates({ readings, topology, shell }: Scene): Iterable<Observation> {

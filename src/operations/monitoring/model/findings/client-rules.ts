@@ -1,4 +1,4 @@
-/** Findings about members that their clients keep busy or full. */
+/** Findings about instances that their clients keep busy or full. */
 import { numberIn } from '../../../../client/reply-text.js';
 import { MORE, type Shell } from '../advice/shell.js';
 import { advice, type Step } from '../advice/step.js';
@@ -8,7 +8,7 @@ import { allServers, type Observation, type Rule, type Scene } from './rule.js';
 
 export const CLIENT_RULES: readonly Rule[] = [busyMembers, fullMembers];
 
-/** Whether clients are the reason why this program, or the voters, get no answer from a member. */
+/** Whether clients are the reason why this program, or the voters, get no response from an instance. */
 export function isOverloaded({ problem, answer }: Peer): boolean {
   if (answer !== null && problem === null) return !takesClients(answer);
   return problem?.kind === 'busy' || problem?.kind === 'full';

@@ -2,11 +2,11 @@
 import { numberIn } from '../../../../client/reply-text.js';
 import { allServers, type Rule } from './rule.js';
 
-/** Expiry times are usually given in seconds. */
+/** The tolerated clock skew, because expiry times are usually given in seconds. */
 const MAX_CLOCK_DIFFERENCE_MS = 1000;
 
 export const differentClocks: Rule = function* ({ readings, topology }) {
-  // A server has read its clock between the question and now, so a slow answer is not taken for a wrong clock.
+  // A server has read its clock between the request and now, so a slow response is not mistaken for a wrong clock.
   const clocks = allServers(topology).flatMap(({ address, answer }) => {
     const microseconds = numberIn(answer?.info, 'server_time_usec');
     if (answer === null || microseconds === null) return [];

@@ -1,4 +1,4 @@
-/** Findings from the trials of the members: risks of a failover, refused orders, unwritable files, and open questions. */
+/** Findings from the instances' dry runs: risks of a failover, refused promotions, unwritable files, and what could not be checked. */
 import type { CheckResult } from '../../../../failover/checks.js';
 import { fileCheck } from '../election.js';
 import { orderCheck } from '../sentinel-election.js';
@@ -71,7 +71,7 @@ function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
   }
 }
 
-/** The commands that let the sentinels promote a replica that refuses their orders. */
+/** The commands that let the sentinels promote a replica that refuses their commands. */
 export function mendOrders(
   { name, voters }: Group,
   replica: Group['replicas'][number],

@@ -41,7 +41,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       return problem && (isResponding(problem) || problem.kind === 'unexpected') ? { seed, problem } : [];
     });
     if (replying.length > 0 && !shell.isManaged) {
-      // It runs, so nothing shows an outage.
+      // A seed that replies is running, so nothing shows an outage.
       for (const { seed, problem } of replying)
         yield {
           code: 'unchecked',
@@ -154,7 +154,7 @@ function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
     return replicas
       .filter(({ isLinked, isAlive }) => isLinked !== true || !isAlive)
       .map((each) => blame(each, 'broken-replication', 'passwords-differ'));
-  // Room for more clients would not end this outage.
+  // Room for more clients would not end an outage that is caused by memory.
   if (master.answer?.write?.code === 'OOM' && isOverloaded(master)) return [];
   if (blameFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail') return [blame(master)];
   return topology.uncovered.length > 0
@@ -162,7 +162,7 @@ function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
     : blameFaulty(groups.map((other) => other.master));
 }
 
-/** The commands for a master that runs, and that an order of the operator may keep from writing. */
+/** The commands for a master that runs, and that an operator's command may keep from writing. */
 function unblock(master: Server, replicas: readonly Server[], shell: Shell): Step[] {
   if (demandsTooManyReplicas(master, replicas))
     return shell.setNow(
@@ -213,7 +213,7 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
   const replaced = topology.spares.flatMap(({ server, role }) =>
     role === 'master' && (!server.isAlive || server.isSuspected) ? [server] : [],
   );
-  // Nor does a replica that has died before its master was replaced.
+  // A replica that died before its master was replaced belongs to no shard either.
   const absent = topology.spares.flatMap(({ server }) => (server.isAlive ? [] : server));
   const lacking = groups.filter(({ replicas }) => replicas.length === 0);
   // Other masters may never have had a replica.
@@ -267,7 +267,7 @@ function absentVoters({ voters, limits }: Group): Peer[] {
   return voters.filter(({ isAlive }) => !isAlive && limits.membersOnly);
 }
 
-/** Returns no blame if the replica is sound, and only other members keep it from taking over. */
+/** The findings that explain why a replica cannot take over. Empty if it is healthy, and only other instances keep it from taking over. */
 function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame[] {
   const { master, voters } = group;
   // A replica that refuses the sentinels is suspected too, so this comes first.
@@ -289,12 +289,12 @@ function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
   const { facts, info } = replica;
   if (!replica.isAlive) return [shell.start(replica, 'server')];
   if (hasFailedDisk(replica) && !shell.isManaged) return repairDisk(replica, shell);
-  // Such a replica needs its master. Without the master the operator can only give up the data.
+  // An unsynchronised replica needs its master. Without the master the operator can only give up the data.
   if (facts.isUnsynchronised === true) return [shell.at(replica, 'INFO', 'replication')];
-  // These report the priority 0, whatever their setting is.
+  // A syncing replica, or one without the dataset, reports priority 0 whatever its setting is.
   if (isGettingData(replica) || info.has('replica_dataset'))
     return [shell.at(replica, 'INFO', 'replication')];
-  // Its promotion would lose the data that it lacks.
+  // The promotion of a replica that lacks data would lose them.
   const isBarred = facts.priority === 0 || replica.answer?.cluster?.myself.flags.has('nofailover') === true;
   if (isBarred && facts.dataGeneration === 0) return [shell.at(replica, 'INFO', 'replication')];
   if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];

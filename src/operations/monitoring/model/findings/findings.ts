@@ -1,4 +1,4 @@
-/** Lists the rules, joins findings that differ only in their members, and sorts them. Pure. */
+/** Lists the rules, merges findings that differ only in their instances, and sorts them. Pure. */
 import { failedMigration } from '../migration.js';
 import { incompleteRestore } from '../restore.js';
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
@@ -58,7 +58,7 @@ export function findingsFrom(observations: readonly Observation[]): Finding[] {
   }));
 }
 
-/** The gravest first. */
+/** Merges similar findings, the most severe first. */
 export function joined<Item extends Observation>(observations: readonly Item[]): Item[] {
   const alike = new Map<string, Item[]>();
   for (const each of observations) {

@@ -1,4 +1,4 @@
-/** Findings about single instances: down, not reachable, of another opinion. */
+/** Findings about single instances that are down, unreachable, or disagree with the others. */
 import { addressIn, partsOf } from '../../../../client/reply-text.js';
 import type { Answer, Problem } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
@@ -77,7 +77,7 @@ export function describeDenial(
 
 function* absentMembers(scene: Scene): Iterable<Observation> {
   const { readings, topology, groups, shell } = scene;
-  // Other findings tell of these.
+  // Other findings already report these instances.
   const told = new Set(
     groups.flatMap((group) => [group.master, ...leftOverIn(group)].map(({ id, address }) => id || address)),
   );
@@ -97,7 +97,7 @@ function* absentMembers(scene: Scene): Iterable<Observation> {
       const ofPassword = problem.denial === 'password' && !isSentinel ? describeLogin(member, scene) : null;
       yield { ...common, code: 'no-access', ...(ofPassword ?? describeDenial(problem, isSentinel)) };
     } else if (isAlive && problem === null && isSuspected && repliesWithErrors(member, groups)) {
-      // The diagnoses of the logins have the cause.
+      // The diagnoses of the logins report the cause.
       continue;
     } else if (isAlive && problem?.isReached === true) {
       yield {
@@ -185,7 +185,7 @@ function describeUnreachable({ problem, answer, isSuspected }: Peer): Pick<Obser
   };
 }
 
-/** The sentinels reach such a member, so its address is not the cause of their suspicion. */
+/** Whether an instance replies to the sentinels with errors. They reach it, so its address is not the cause of their suspicion. */
 function repliesWithErrors({ address }: Peer, groups: Scene['groups']): boolean {
   const views = groups.flatMap(({ name, voters }) => voters.flatMap((voter) => viewOf(voter, name) ?? []));
   return views

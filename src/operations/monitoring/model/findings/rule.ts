@@ -1,4 +1,4 @@
-/** A rule looks at a topology and yields its findings. */
+/** A rule examines a topology and yields its findings. */
 import type { Readings } from '../../reading/reading.js';
 import type { Finding, FindingCode } from '../status.js';
 import type { Group, Peer, Server, Topology } from '../topology.js';
@@ -15,29 +15,29 @@ export interface Scene {
   readonly shell: Shell;
 }
 
-/** A finding as a rule makes it. */
+/** A finding as a rule produces it. */
 export interface Observation extends Omit<Finding, 'commands'> {
   readonly commands: readonly Step[];
-  /** The setting that it is about. */
+  /** The setting that the finding is about. */
   readonly setting?: string;
-  /** It only follows from other findings, if each of these blames meets one. */
+  /** The finding is only a consequence of others, if each of these references matches one. */
   readonly causedBy?: readonly Blame[];
   /** For a diagnosis: the findings that follow from it. */
   readonly explains?: readonly Blame[];
   readonly evidence?: readonly Fact[];
-  /** Further addresses at which blames meet it. */
+  /** Further addresses at which references match this finding. */
   readonly concerns?: readonly string[];
 }
 
-/** Points at the findings that have one of these codes and concern this member. */
+/** A reference to the findings that have one of these codes and concern one instance. */
 export interface Blame {
-  /** Null: any member. */
+  /** The instance's address; null for any instance. */
   readonly address: string | null;
   readonly codes: readonly FindingCode[];
   readonly setting?: string;
 }
 
-/** Findings with the same title and reason are shown as one, so these two name no member where that is possible. */
+/** Findings with the same title and reason are shown as one, so these two name no instance where that is possible. */
 export type Rule<Subject extends Scene = Scene> = (scene: Subject) => Iterable<Observation>;
 
 export function serversOf({ master, replicas }: Group): Server[] {
@@ -52,12 +52,12 @@ export function addressesOf(members: readonly { readonly address: string }[]): s
   return members.map(({ address }) => address);
 }
 
-/** Points at the findings that explain the state of a member, and at those with the further codes. */
+/** Refers to the findings that explain the state of an instance, and to those with the further codes. */
 export function blame(member: Peer, ...further: readonly FindingCode[]): Blame {
   return { address: member.address, codes: ['member-trouble', ...faultsOf(member), ...further] };
 }
 
-/** Points at the findings with these codes about any of these instances. */
+/** Refers to the findings with these codes about any of these instances. */
 export function effectsAt(
   instances: readonly { readonly address: string }[],
   ...codes: readonly FindingCode[]
@@ -65,7 +65,7 @@ export function effectsAt(
   return instances.map(({ address }) => ({ address, codes }));
 }
 
-/** Points at the findings which say that a failover of this group would fail, or could not be checked. */
+/** Refers to the findings which say that a failover of this group would fail, or could not be checked. */
 export function failoverEffects(group: Group): Blame[] {
   return effectsAt(
     [...serversOf(group), ...group.voters],
@@ -76,7 +76,7 @@ export function failoverEffects(group: Group): Blame[] {
   );
 }
 
-/** The blames for those members that do not work, whatever their settings are. */
+/** Refers to the findings about those instances that do not work, whatever their settings are. */
 export function blameFaulty(members: readonly Peer[]): Blame[] {
   return members.filter((member) => faultsOf(member).length > 0).map((member) => blame(member));
 }

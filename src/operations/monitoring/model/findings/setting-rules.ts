@@ -1,4 +1,4 @@
-/** Findings about settings: those that differ between members, and those that make a failure worse. */
+/** Findings about settings: those that differ between instances, and those that make a failure worse. */
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { formatBytes, formatDuration } from '../../../../base/text/format.js';
 import { advice, inWords, type Step } from '../advice/step.js';
@@ -9,7 +9,7 @@ import { addressesOf, allServers, serversOf, type Observation, type Rule, type S
 
 export const SETTING_RULES: readonly Rule[] = [settingsDiffer, noPersistence, unsyncedWrites, smallBacklog];
 
-/** A replica with another value behaves differently when it has become master. */
+/** The settings that must be equal in a group, because a replica with another value behaves differently once it is master. */
 const GROUP_SETTINGS = [
   ...['maxmemory', 'maxmemory-policy', 'databases', 'appendonly', 'min-replicas-to-write'],
   ...['min-replicas-to-acknowledge', 'data-loss-guards'],
@@ -18,7 +18,7 @@ const CLUSTER_SETTINGS = [
   ...['cluster-node-timeout', 'cluster-require-full-coverage', 'cluster-replica-validity-factor'],
   ...['cluster-election-delay', 'cluster-down-when-refused'],
 ];
-/** With the value that a sentinel has if it does not show the setting. */
+/** The sentinel settings that are compared, each with its default for a sentinel that does not show it. */
 const SENTINEL_SETTINGS = {
   quorum: null,
   'down-after-milliseconds': null,
@@ -40,7 +40,7 @@ const SAFE_VALUES: Readonly<Record<string, (values: readonly string[]) => string
   'min-replicas-to-write': () => null,
   'min-replicas-to-acknowledge': () => null,
   'cluster-require-full-coverage': () => null,
-  // It cannot change while the server runs.
+  // `databases` cannot change while the server runs.
   databases: () => null,
   quorum: (values) => (Number(commonest(values)) <= values.length ? commonest(values)! : null),
 };
@@ -50,7 +50,9 @@ const MEGABYTE = 1024 * 1024;
 /** A backlog should also last for a replica that restarts. */
 const MIN_ABSENCE_MS = 10_000;
 
-/** Members give their servers the values of their release, so the rest of an upgrade ends a difference. */
+/**
+ * Whether a group is being upgraded. Members give their servers the values of their release, so finishing the upgrade ends a difference.
+ */
 function isBeingUpgraded(topology: Scene['topology']): boolean {
   const releases = allServers(topology).flatMap(({ answer }) => answer?.info.get('vedette_version') ?? []);
   return new Set(releases).size > 1;

@@ -79,7 +79,7 @@ function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence 
   const fix = (voter: Peer): Step => {
     if (!voter.isAlive) return shell.start(voter, 'sentinel');
     if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
-    // Only the operator knows its auth-pass and its timeouts.
+    // Only the operator knows the new sentinel's auth-pass and timeouts.
     return inWords(
       `If ${voter.name} should vote, let it monitor ${name} with the settings of the others.`,
       shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum),
@@ -125,8 +125,8 @@ function quorumAt(sentinel: Peer, name: string): number {
 }
 
 /**
- * Sentinels that are gone for good, as far as that can be told: their address or their work has gone to another one, or
- * more are known than the quorum was chosen for.
+ * The sentinels that appear to be gone for good: their address or their work has gone to another one, or more are known than the quorum was
+ * chosen for.
  */
 export function leftOverIn({ name, voters }: Group): Peer[] {
   const quorum = maxOf(voters.map((voter) => quorumAt(voter, name)));
@@ -166,7 +166,7 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
   }
 }
 
-/** The first shard of a cluster stands for all. */
+/** The groups whose voters are checked. The first shard of a cluster stands for all. */
 function electorates({ groups, readings }: Scene): readonly Group[] {
   return readings.mode === 'cluster' ? groups.slice(0, 1) : groups;
 }

@@ -1,4 +1,19 @@
-/** The status of a group of `vedette serve`, from its members' reports and the probes of its servers. Pure. */
+/**
+ * Builds the status of a `vedette serve` group. Pure.
+ *
+ * There are two sources, and neither is enough. The members' reports say which servers belong to the group and why one does not work, but a
+ * member may hang while its server serves, and members may disagree. The probes of the servers are more recent and work without the
+ * members, but show only symptoms, and a firewall may block them.
+ *
+ * So the reports decide who is in the group, and the probes decide how each server is doing. Each fault is shown once, as one cause, under
+ * the name of its member. Where a member knows the reason, its report replaces what the probes only suggest.
+ *
+ * `assessGroup` works in four steps. It joins the group view and the probes into a topology (topology.ts, members.ts), and corrects the
+ * probes with what the members know, such as a failed disk or an overload. It then runs the rules that hold for any instances, and those in
+ * rules/ that read reports; each yields findings. Next it folds the findings that only follow from others into root causes, and adds the
+ * conditions that the members report (causes/). Finally it derives the health from the most severe finding, and adds the availability
+ * summary, the table of members and the state of the backup.
+ */
 import type { Check } from '../../../../failover/checks.js';
 import { sceneOf, statusOf } from '../scene.js';
 import { causesOf, rootsIn } from '../causes/causes.js';
@@ -64,7 +79,7 @@ export function assessGroup(group: ReportedGroup, probes: Readings, cli: readonl
 }
 
 function groupScene(group: ReportedGroup, probes: Readings, cli: readonly string[]): GroupScene {
-  // Only the topology tells which probe belongs to which member.
+  // Build the topology twice, because only it shows which probe belongs to which member.
   const probed = new Members(group, topologyOf(group, probes));
   const byAddress = new Map(
     [...probes.byAddress].map(([address, reading]) => [address, withReport(reading, probed.at(address))]),
@@ -76,7 +91,10 @@ function groupScene(group: ReportedGroup, probes: Readings, cli: readonly string
   return { ...sceneOf(readings, topology, shell), group, members };
 }
 
-/** A member knows why its server is silent. It also tries its whole directory, so it notices failures that the server's trial misses. */
+/**
+ * Corrects a probe's reading with its member's report. A member knows why its server is silent, and tests its entire data directory, so it
+ * notices failures that the server's dry run misses.
+ */
 function withReport(reading: Reading, member: Member | undefined): Reading {
   const { answer, problem, kind } = reading;
   if (answer !== null && member?.state === 'disk fails') {

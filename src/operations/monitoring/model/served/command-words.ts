@@ -4,7 +4,7 @@ import { shortName, type MemberName } from '../../../../member/model/member-list
 import { command, type CommandStep } from '../advice/step.js';
 import { printable } from '../../../../client/reply-text.js';
 
-/** The words around a command such as `group accept-loss a`, with which it reaches the members as this program does. */
+/** The arguments around a command such as `group accept-loss a`, with which it reaches the members as this program does. */
 export interface OrderWords {
   readonly program: readonly string[];
   readonly options: readonly string[];
@@ -14,7 +14,7 @@ export const PLAIN_ORDERS: OrderWords = { program: ['vedette'], options: [] };
 
 const DISCARDING = ['accept-loss', 'resync', 'start-empty', 'adopt-sidecars'];
 
-/** @param text as a member writes it, with a member's name at its end */
+/** @param text the command as a member writes it, with a member's name at its end */
 export function orderStep(text: string, { program, options }: OrderWords, nameOf = shortName): CommandStep {
   const [, ...words] = shown(text).split(' ');
   const member = nameOf(words.pop() as MemberName);

@@ -1,4 +1,4 @@
-/** Writes the steps for a group. Its members configure their servers, and would undo or hinder a manual change. Pure. */
+/** Writes the steps of advice for a group. Its members configure their servers, and would undo or hinder a manual change. Pure. */
 import { RESERVED_DIRECTIVES } from '../../../../base/config/scopes.js';
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { memoryOf } from '../../../../member/decisions/capacity.js';
@@ -31,7 +31,7 @@ export class GroupShell extends Shell {
     return processStep(`Restart the member ${name}, which then reconfigures its server.`, 'restart', [name]);
   }
 
-  /** The members decide what a replica follows, and keep the data that this replaces. */
+  /** Gives no such advice, because the members decide what a replica follows, and keep the data that this replaces. */
   override discard(): Step[] {
     return [];
   }
@@ -51,7 +51,7 @@ export class GroupShell extends Shell {
   }
 
   override setNow(master: Peer, name: string, value: string | number, purpose: string): Step[] {
-    // A proxy leads to the master. Only with `--cluster` that port is the node's own.
+    // The member's port is a proxy that leads to the master. Only with `--cluster` is it the node's own.
     const address = this.members.at(master.address)?.report?.name ?? master.address;
     return super.setNow(
       { ...master, address },
@@ -89,7 +89,7 @@ export class GroupShell extends Shell {
     return advice(`The members reload the file of ${flag} without a restart.`);
   }
 
-  /** A member restarts a server that stays busy. */
+  /** Gives no command, because a member restarts a server that stays busy. */
   override endScript(): Step[] {
     return [];
   }
@@ -98,7 +98,7 @@ export class GroupShell extends Shell {
     return [];
   }
 
-  /** `--cluster fix` would give the slots of a lost shard to other shards, empty and against the layout. */
+  /** Avoids `--cluster fix`, which would give the slots of a lost shard to other shards, empty and against the layout. */
   override fixSlots(): Step[] {
     const { view, reports } = this.group;
     if (view === null || this.topology.uncovered.length > 0 || view.health === 'unavailable')
@@ -113,7 +113,7 @@ export class GroupShell extends Shell {
     ];
   }
 
-  /** A server that is started by hand would hold the port of its member. */
+  /** Advises to start the member, because a manually started server would occupy its member's port. */
   override start(instance: Addressee): Step {
     const name = this.processOf(instance);
     return processStep(`Restart ${name} with the usual command line or service.`, 'start', [name]);

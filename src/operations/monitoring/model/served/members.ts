@@ -7,7 +7,10 @@ import { hasAddress, type Peer, type Topology } from '../topology.js';
 import { partsOf } from '../../../../client/reply-text.js';
 import type { GroupServer, ReportedGroup } from './reported-group.js';
 
-/** `silent`: it gives no report. `idle`: it runs no server, because it has left or is not admitted. `unlisted`: only servers know it. */
+/**
+ * The state of a member. `silent`: it sends no report. `idle`: it runs no server, because it has left or is not admitted. `unlisted`: only
+ * servers know it.
+ */
 export type Condition =
   'ready' | 'not ready' | 'stopping' | 'idle' | 'silent' | 'unlisted' | 'disk fails' | 'load fails';
 
@@ -16,7 +19,7 @@ export interface Member extends Partial<GroupServer> {
   /** With `--shards`: the name of the member that runs this server. */
   readonly machine?: string;
   readonly state: Condition;
-  /** Its server, then its port for Sentinel clients. */
+  /** The member's server, then its port for Sentinel clients. */
   readonly parts: readonly Peer[];
   readonly addresses: readonly string[];
 }
@@ -26,7 +29,7 @@ export interface GroupScene extends Scene {
   readonly members: Members;
 }
 
-/** The names of their `vedette serve` processes. With `--shards` several servers share one. */
+/** The names of the members' `vedette serve` processes. With `--shards` several servers share one. */
 export function processNames(members: readonly Member[]): string[] {
   return [...new Set(members.map(({ name, machine }) => machine ?? name))];
 }
@@ -95,14 +98,14 @@ export class Members {
     this.all = [...listed, ...unlisted];
   }
 
-  /** The members whose own process is silent while a part answers. */
+  /** The members whose own process is silent while one of their components responds. */
   get hanging(): Member[] {
     return this.all.filter(
       ({ state, parts }) => state === 'silent' && parts.some(({ answer }) => answer !== null),
     );
   }
 
-  /** The members of which nothing is alive. */
+  /** The members of which no process is alive. */
   get absent(): Member[] {
     return this.all.filter(
       ({ state, parts }) =>
@@ -123,7 +126,7 @@ export class Members {
   }
 }
 
-/** The address of its server comes first. */
+/** The addresses of a member's components, starting with its server. */
 function addressesOf({ member, shard }: GroupServer, { list, layout }: ReportedGroup): string[] {
   if (layout !== null && shard === undefined) return [member];
   const server = formatAddress(serverAddress(member, { list, shard }));

@@ -54,7 +54,7 @@ function tolerance(scene: GroupScene, causes: readonly Cause[]): string | null {
   return `${serves}, and can tolerate the loss of ${members.absent.length > 0 ? 'one more member' : 'any one member'}${zoneTolerance(scene)}.`;
 }
 
-/** Continues "the loss of any one member". */
+/** The text that continues "the loss of any one member", if the group also survives the loss of a zone. */
 function zoneTolerance({ group, groups }: GroupScene): string {
   const critical = criticalZones(group).map(({ zone }) => zone);
   if (critical.length > 0) return `, but not of the zone ${critical.join(' or ')}`;

@@ -33,9 +33,9 @@ import { isActive, usualList } from '../../../../member/model/known-members.js';
 export interface GroupServer {
   readonly name: string;
   readonly member: MemberName;
-  /** Absent without `--shards`, and for a spare. */
+  /** The server's shard; absent without `--shards`, and for a spare. */
   readonly shard?: NamedShard;
-  /** Absent if the member does not answer. */
+  /** The member's report; absent if it does not respond. */
   readonly report?: Report;
   readonly server?: ServerReport;
   readonly notes: readonly Note[];
@@ -43,18 +43,18 @@ export interface GroupServer {
 }
 
 export class ReportedGroup {
-  /** The list that most members have. */
+  /** The member list that most members have. */
   readonly list: MemberList;
-  /** The members that run with another list. */
+  /** The members that run with a different member list. */
   readonly outliers: readonly Report[];
   readonly names: readonly MemberName[];
-  /** Null before the formation, and if no member answers. */
+  /** The group view; null before the group has formed, and if no member responds. */
   readonly view: GroupView | null;
   readonly layout: ShardedLayout | null;
   readonly servers: readonly GroupServer[];
   private readonly hasDefaultPorts: boolean;
 
-  /** @param givenList that of the first report, or the operator's */
+  /** @param givenList the member list of the first report, or the operator's */
   constructor(
     givenList: MemberList,
     readonly reports: readonly Report[],
@@ -104,7 +104,7 @@ export class ReportedGroup {
     });
   }
 
-  /** Servers work while their members hang, so each is probed. The nodes of a cluster name each other. */
+  /** The instances to probe. Servers work while their members hang, so each is probed. The nodes of a cluster name each other. */
   get instances(): Map<string, MemberKind> {
     const kinds = ({ isWitness }: GroupServer) =>
       isWitness ? (['sentinel'] as const) : (['sentinel', 'server'] as const);
@@ -119,7 +119,7 @@ export class ReportedGroup {
     return this.reports.find(({ name }) => name === member);
   }
 
-  /** The port is left out only if it tells no members apart. */
+  /** The display name of a member or its server. The port is left out only if it distinguishes no members. */
   readonly nameOf = (member: MemberName, shard?: { readonly number: number }): string => {
     const name = this.hasDefaultPorts ? shortName(member) : member;
     return shard === undefined ? name : `${name}/${shardName(shard)}`;

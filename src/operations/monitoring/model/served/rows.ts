@@ -52,7 +52,7 @@ export function rowsOf(scene: GroupScene, instances: readonly MemberStatus[]): S
     };
   });
   if (!group.list.isCluster) return rows;
-  // The members of a shard stand together, its master first.
+  // List the members of a shard together, with its master first.
   const places = new Map(instances.map(({ address }, index) => [address, index]));
   const placeOf = ({ addresses }: ServedMemberStatus): number => places.get(addresses[0]) ?? places.size;
   const shardOf = (row: ServedMemberStatus): string => (row.machine === undefined ? '' : (row.group ?? ''));

@@ -1,4 +1,4 @@
-/** The servers and voters of a group: who they are comes from the group view, and how they are from the probes. Pure. */
+/** The servers and voters of a group: who they are comes from the group view, and their state from the probes. Pure. */
 import { formatAddress } from '../../../../client/address.js';
 import { shardName } from '../../../../member/model/layout.js';
 import { addressOf } from '../../../../member/model/member-list.js';
@@ -39,7 +39,7 @@ export function topologyOf(group: ReportedGroup, readings: Readings): Topology {
   return { ...rest, groups: groups.map((each) => withSilenceLimit(each, group)) };
 }
 
-/** Gives each instance the name of its member. One that has several places in the topology stays one object. */
+/** Gives each instance the name of its member. One that appears several times in the topology stays one object. */
 function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   const renamed = new Map<Peer, Peer>();
   const named = <Instance extends Peer>(instance: Instance, name: string): Instance => {
@@ -74,7 +74,10 @@ function withMemberNames(topology: Topology, group: ReportedGroup): Topology {
   };
 }
 
-/** The nodes that own slots have the shard of their servers in the layout. If all of them are lost, they have the shard that remains. */
+/**
+ * Names each group of nodes with slots after the shard of its servers in the layout. If all of them are lost, it gets the shard that
+ * remains.
+ */
 function withShardNames(topology: Topology, group: ReportedGroup): Topology {
   if (group.layout === null) return topology;
   const shardOf = (node: Peer) => group.servers.find(({ name }) => name === nameOfServer(group, node))?.shard;
@@ -127,7 +130,7 @@ function plainTopology(group: ReportedGroup, readings: Readings): Topology {
     formatAddress(addressOf(member, 'sentinel')) === address;
   const ports = probed(addressesOf('sentinel', members), readings).map((port) => ({
     ...port,
-    // No server has a link to a witness, so the word of the other members counts.
+    // No server has a link to a witness, so the other members' reports decide.
     isAlive: witnesses.some((witness) => isPortOf(witness, port)) ? port.isAlive : responds(port),
     epoch: numberIn(port.answer?.masters.at(0)?.fields, 'config-epoch'),
   }));
@@ -160,7 +163,7 @@ function responds({ answer, problem }: Peer): boolean {
   return answer !== null || isResponding(problem);
 }
 
-/** Whether a server has had a message from its master or replica since that one has failed to answer this program. */
+/** Whether a server has had a message from its master or replica since that one stopped responding to this program. */
 function hasHeard({ info, atMs }: Answer, { address, problem }: Peer): boolean {
   const isMaster =
     info.get('master_link_status') === 'up' && addressIn(info, 'master_host', 'master_port') === address;
@@ -172,7 +175,7 @@ function hasHeard({ info, atMs }: Answer, { address, problem }: Peer): boolean {
   return atMs - (problem.kind === 'silent' ? (seconds + 1) * 1000 : 0) > problem.sinceMs;
 }
 
-/** Reports have no times, so the ports for Sentinel clients tell since when a member is silent. */
+/** The probed servers. Reports have no timestamps, so the ports for Sentinel clients show since when a member has been silent. */
 function probed(addresses: readonly string[], readings: Readings): Server[] {
   const opinions = [...readings.byAddress.values()].flatMap(({ answer }) =>
     (answer?.masters ?? [])
@@ -246,7 +249,9 @@ function groupOf(
   };
 }
 
-/** Members notice a silent machine before the timeout of their servers. The limit that completes the majority is in force. */
+/**
+ * Members notice a silent machine before their servers' timeout. The limit that applies is that of the member which completes the majority.
+ */
 function withSilenceLimit(shard: Group, group: ReportedGroup): Group {
   const limitOf = (name: string): number =>
     group.servers.find((each) => each.name === name)?.server?.silenceLimitMs ?? Infinity;

@@ -8,11 +8,11 @@ import type { ReportedGroup } from './reported-group.js';
 
 export interface CriticalZone {
   readonly zone: string;
-  /** The shards that would lose their majority with it. */
+  /** The shards that would lose their majority with this zone. */
   readonly shards: readonly string[];
 }
 
-/** One for each of these members that answers and has `--zone`. */
+/** The zones of these members: one for each that responds and has `--zone`. */
 export function zonesOf(group: ReportedGroup, names: readonly MemberName[]): string[] {
   return names.map((name) => shown(group.reportOf(name)?.zone ?? '')).filter((zone) => zone !== '');
 }
@@ -25,7 +25,10 @@ function usedZones(group: ReportedGroup): string[] {
   return [...new Set(shardsOf(group).flatMap(({ members }) => zonesOf(group, members)))].sort();
 }
 
-/** Empty with a single zone, because nobody expects such a deployment to survive its loss. */
+/**
+ * The zones whose loss would cost a shard its majority. Empty with a single zone, because nobody expects such a deployment to survive its
+ * loss.
+ */
 export function criticalZones(group: ReportedGroup): CriticalZone[] {
   const zones = usedZones(group);
   return (zones.length < 2 ? [] : zones).flatMap((zone) => {

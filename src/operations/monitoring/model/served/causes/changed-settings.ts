@@ -7,10 +7,10 @@ import { shown } from '../command-words.js';
 import { isActive } from '../../../../../member/model/known-members.js';
 import type { GroupScene } from '../members.js';
 
-/** The reports do not have the former value, so going back to it could evict keys. */
+/** The settings that are unsafe to revert. The reports lack the former value, so reverting could evict keys. */
 const UNSAFE_TO_REVERT = ['maxmemory', 'maxmemory-policy', 'repl-backlog-size'];
 
-/** @param causes the gravest first */
+/** @param causes the most severe first */
 export function withChangedSettings(causes: readonly Draft[], { topology, group }: GroupScene): Draft[] {
   let drafts = [...causes];
   const report = group.reports.find(isActive);

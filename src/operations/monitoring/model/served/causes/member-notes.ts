@@ -21,9 +21,9 @@ const OF_SMALL_GROUP: readonly FindingCode[] = [
   ...(['no-replica', 'no-successor', 'no-quorum', 'shared-host', 'even-voters', 'one-host'] as const),
 ];
 const OF_SILENT_SERVER: readonly FindingCode[] = [...OF_OUTAGE, 'unreachable-address'];
-/** The settings that a member derives from its list. */
+/** The settings that a member derives from its member list. */
 const OF_LIST = ['min-replicas-to-acknowledge'];
-/** The kinds of notes that no rule or cause reads by itself. */
+/** The kinds of conditions that no rule or cause reads by itself. */
 const REMARKS: readonly NoteKind[] = [
   'lists-differ',
   'passwords-differ',
@@ -59,7 +59,7 @@ export function withMemberNotes(seen: readonly Draft[], scene: GroupScene): Draf
   return [...drafts, ...untold, ...outsidersIn(scene)];
 }
 
-/** The master's own word, because its member says it a second later. */
+/** The masters that hold the only copy of their data. This uses the master's own INFO, because its member reports it a second later. */
 function onlyCopiesIn({ groups }: GroupScene): Draft[] {
   return groups
     .flatMap(serversOf)
@@ -70,7 +70,7 @@ function onlyCopiesIn({ groups }: GroupScene): Draft[] {
 function outsidersIn({ topology: { outsiders = [], ports = [] } }: GroupScene): Draft[] {
   const members = outsiders.filter(({ isAlive }) => isAlive).map(({ address }) => address);
   const listed = ports.flatMap(({ answer }) => answer?.masters.at(0)?.replicas ?? []);
-  // This program has no login for them, but the members may have one.
+  // This program has no login for external replicas, but the members may have one.
   const isUnlinked = (address: string): boolean =>
     listed.some(
       (fields) =>
@@ -107,7 +107,7 @@ function outsidersIn({ topology: { outsiders = [], ports = [] } }: GroupScene): 
   ].filter((draft) => draft.members.length > 0);
 }
 
-/** The trouble of a member stands for all that is seen of the outage of its group. A witness votes in its own process. */
+/** A member's own fault stands for all symptoms of its group's outage. A witness votes in its own process. */
 function withTroubles(causes: readonly Draft[], scene: GroupScene): Draft[] {
   const { members } = scene;
   const witnesses = members.hanging.filter(({ isWitness }) => isWitness);
@@ -138,7 +138,7 @@ function withBrokenLinks(causes: readonly Draft[], scene: GroupScene): Draft[] {
   return replacing([...causes, cause], cause, effects);
 }
 
-/** A group without a master may wait for the copy that is being loaded. Little can be checked meanwhile. */
+/** A group without a master may be waiting for a server that is loading its data. Little can be checked meanwhile. */
 function withLoads(causes: readonly Draft[], scene: GroupScene): Draft[] {
   let drafts = [...causes];
   for (const shard of scene.groups) {

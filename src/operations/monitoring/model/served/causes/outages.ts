@@ -19,12 +19,12 @@ export const OF_OUTAGE: readonly FindingCode[] = [
   ...(['no-answer', 'master-down', 'no-successor', 'no-quorum', 'unchecked'] as const),
   ...(['broken-replication', 'disagreement', 'member-down'] as const),
 ];
-/** The same, and the findings about the nodes and slots of a shard that has lost its data. */
+/** The findings of an outage, and those about the nodes and slots of a shard that has lost its data. */
 const OF_LOSS: readonly FindingCode[] = [...OF_OUTAGE, 'no-replica', 'uncovered-slots', 'open-slot'];
 
 const LOST_MASTERS = 'Too many masters are lost';
 
-/** A member's note that its group or shard waits, because it lacks too many copies. */
+/** A member's condition that its group or shard is waiting, because too many servers with its data are missing. */
 interface LossNote {
   readonly author: GroupServer;
   readonly note: Note;
@@ -34,7 +34,7 @@ interface LossNote {
 type Shard = GroupScene['groups'][number];
 
 export function lossesIn({ group }: GroupScene): LossNote[] {
-  // A member with another list counts the wrong copies. With `--shards` the layout names them.
+  // A member with a different member list counts the wrong servers. With `--shards` the layout names them.
   const authors = group.servers.filter(
     ({ report, shard }) => shard !== undefined || !group.outliers.includes(report!),
   );
@@ -47,7 +47,7 @@ export function withLostCopies(causes: readonly Draft[], scene: GroupScene): Dra
   const { members, group } = scene;
   let drafts = [...causes];
   const told = new Set<string>();
-  // An empty member does not know which masters are missing, so the word of a member with data comes first.
+  // An empty member does not know which masters are missing, so the report of a member with data comes first.
   const rankOf = ({ loss }: LossNote): number => Number(loss.lacksMasters === true);
   for (const lossNote of lossesIn(scene).toSorted((a, b) => rankOf(b) - rankOf(a))) {
     const { author, loss } = lossNote;
@@ -102,7 +102,7 @@ export function withReasons(causes: readonly Draft[], scene: GroupScene): Draft[
   return drafts;
 }
 
-/** A member says the same of a shard as of a whole group. */
+/** Adapts a member's text to a shard, because it says the same of a shard as of an entire group. */
 function inShard(text: string, shard: string | undefined): string {
   return shown(text).replace('The group waits', `${shard ?? 'The group'} waits`);
 }
@@ -117,7 +117,7 @@ function shardOf(name: string, { groups, group, members }: GroupScene): Shard | 
   );
 }
 
-/** A group that takes no writes cannot replace a member in the usual way. */
+/** Removes the advice to replace a member, because a group that accepts no writes cannot do that in the usual way. */
 function withoutReplacement(cause: Draft, steps: readonly Step[] = []): Draft {
   return { ...cause, commands: [...cause.commands.filter((step) => step !== REPLACE), ...steps] };
 }
@@ -174,7 +174,7 @@ function withLoss(causes: readonly Draft[], shardLoss: ShardLoss, scene: GroupSc
     for (const name of (loss.outdated ?? []).map(nameOf))
       roots.push({ ...remark(outdatedTitle(name), OUTDATED_ADVICE), members: [name] });
   }
-  // No member lists the silent voter any more, so no absence carries the step.
+  // No member lists the silent voter any more, so no cause about a down member carries the step.
   if (absences.length === 0 && unknown.length > 0)
     roots.unshift(
       remark(`The group waits for ${enumerated(unknown)}`, 'A membership change is incomplete.', lastResort),
@@ -190,7 +190,10 @@ function withLoss(causes: readonly Draft[], shardLoss: ShardLoss, scene: GroupSc
   ];
 }
 
-/** While the last master is away, the remaining copy may be stale. A member that hangs still has its data. Then no command is offered. */
+/**
+ * The advice to accept the loss, as a last resort. No command is offered while the last master is away, because the remaining data may be
+ * stale, or while a member hangs, because it still has its data.
+ */
 function lastResortOf(
   shardLoss: ShardLoss,
   { members, group }: GroupScene,
@@ -219,7 +222,7 @@ function lastResortOf(
   const reason = advice(inShard(reasonIn(note), ofShard));
   const condition = `If ${enumerated(names)} ${verb} permanently lost,`;
   if (isRash || note.command === undefined || loss.best === null) {
-    // When no other copy is left to wait for, the servers go on by themselves.
+    // When no other server with data is left to wait for, the servers continue by themselves.
     const price =
       loss.best === null ? 'Data that are only there are then lost.' : 'The last writes may be lost.';
     const text = `${condition} start ${fresh}, and check again (docs/troubleshooting.md has the steps). ${price}`;

@@ -18,7 +18,7 @@ import { shown } from '../command-words.js';
 import type { GroupScene } from '../members.js';
 import type { GroupRule } from './rule.js';
 
-/** A member that has just started may not know yet that the wait has ended. */
+/** Whether the group is waiting for its data. A member that has just started may not know yet that the wait has ended. */
 export function isGroupWithheld({ group: { reports } }: GroupScene): boolean {
   const formed = reports.filter(({ group }) => group !== null);
   return formed.length > 0 && formed.every(({ group, identity }) => isWithheld(group, identity));

@@ -1,4 +1,4 @@
-/** The finding about members whose lists differ. */
+/** The finding about members whose member lists differ. */
 import { hostsIn } from '../../../../../member/model/layout.js';
 import { describeList, type MemberList, type MemberName } from '../../../../../member/model/member-list.js';
 import { hasData, type Report } from '../../../../../member/model/report.js';

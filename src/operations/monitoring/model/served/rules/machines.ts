@@ -24,7 +24,7 @@ const sharedMachine: GroupRule = function* ({ group }) {
           : 'Move members to other machines.';
       yield {
         code: takesMajority ? 'majority-on-one-machine' : 'shared-machine',
-        // All members on one machine are a trial, as for `one-host`.
+        // All members on one machine count as a test setup, as for `one-host`.
         severity: takesMajority && names.length < size ? 'at-risk' : 'advice',
         title: `${names.length} of ${size} members share the machine ${machine}`,
         members: [],
@@ -42,7 +42,7 @@ const sharedZone: GroupRule = function* ({ group }) {
   for (const { zone, shards } of criticalZones(group)) {
     yield {
       code: 'majority-in-one-zone',
-      // With two zones it is the operator's choice, and no command helps.
+      // With only two zones no command can spread the members safely, so this is merely advice.
       severity: canSpread ? 'at-risk' : 'advice',
       title: `The zone ${zone} has the majority of ${enumerated(shards)}`,
       members: [],

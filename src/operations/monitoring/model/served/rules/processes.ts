@@ -1,4 +1,4 @@
-/** Findings about the processes of the members: their troubles, hangs, ports and loads. */
+/** Findings about the members' processes: their faults, hangs, ports and loads. */
 import { addressOf } from '../../../../../member/model/member-list.js';
 import type { Trouble } from '../../../../../member/model/report.js';
 import { enumerated, formatDuration, joinedSentences, sentencesOf } from '../../../../../base/text/format.js';
@@ -26,20 +26,20 @@ export function troubledIn({ members }: GroupScene): Member[] {
   return members.all.filter(({ server, report }) => (server?.trouble ?? report?.trouble) !== undefined);
 }
 
-/** A member knows why its server does not work, and its word replaces the guesses. */
+/** Replaces the findings that only guess from outside with a member's own report of why its server does not work. */
 export function withTroubles(findings: readonly Observation[], scene: GroupScene): Observation[] {
   const { members, groups, group } = scene;
   const troubled = troubledIn(scene);
   const isTroubled = (address: string): boolean =>
     troubled.some(({ name }) => name === members.nameOf(address));
   const isDown = findings.some(({ severity }) => severity === 'down');
-  // The verdict is about the end of a master. A troubled master may also be unable to go on without a replica.
+  // The verdict is about the death of a master. A faulty master may also be unable to continue without a replica.
   const isAtRisk =
     findings.some(({ severity }) => severity === 'at-risk') ||
     groups.some(({ master }) => isTroubled(master.address));
   const troubleOf = ({ server, report }: Member): Trouble => (server?.trouble ?? report?.trouble)!;
   const keyOf = (member: Member): string => `${member.member} ${troubleOf(member).title}`;
-  // The servers of one machine have one disk, and so one trouble.
+  // The servers of one machine share a disk, and so have the same fault.
   const told = [...new Set(troubled.map(keyOf))].map((key): Observation => {
     const alike = troubled.filter((member) => keyOf(member) === key);
     const troubles = alike.map(troubleOf);
@@ -129,7 +129,7 @@ const silentPorts: GroupRule = function* ({ topology: { ports = [] }, shell, mem
   }
 };
 
-/** The server of such a member still takes part in a failover, so no other rule notices it. */
+/** Finds members whose process hangs. Their servers still take part in a failover, so no other rule notices them. */
 const hangingMembers: GroupRule = function* ({ members: { hanging }, group, readings }) {
   if (hanging.length === 0) return;
   const processes = processNames(hanging);
