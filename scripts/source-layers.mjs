@@ -23,7 +23,7 @@ export const LAYERS = {
   'src/instance': [['sessions', 'administration', 'migration'], ['launch']],
   'src/operations': [['check', 'monitoring'], ['backup', 'dashboard'], ['migration']],
   'src/member': [
-    ['times'],
+    ['timeouts'],
     ['model'],
     ['decisions'],
     ['addresses', 'detours', 'directory'],
@@ -31,7 +31,7 @@ export const LAYERS = {
     ['access', 'admission', 'repair'],
     ['sentinel-port'],
     ['controllers', 'fitness'],
-    ['silence'],
+    ['liveness'],
     ['supervision'],
   ],
   'src/apps': [['vedette-cli', 'topologies'], ['vedette'], ['embedding']],

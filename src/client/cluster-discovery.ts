@@ -42,7 +42,7 @@ import {
   type WithAddressList,
 } from './options.js';
 import { QueryPool } from './query-pool.js';
-import { minorityWaitMs } from './round-waits.js';
+import { minorityWaitMs } from './round-timeouts.js';
 import { SlotMap, slotsText, type SlotOwner } from './slot-map.js';
 import { withTls } from './tls-options.js';
 
@@ -129,7 +129,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
       pingIntervalMs: this.pollIntervalMs,
       retryDelayMs: this.retryDelayMs,
       servers: () => this.nodes,
-      onHint: (node) => this.askFirst([node]),
+      onHint: (node) => this.queryFirst([node]),
       onListening: () => this.startRound(),
     });
   }
@@ -197,7 +197,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     const slot = this.slotOf(where);
     await this.roundResult();
     const master = this.ownerOf(slot);
-    return this.handOut(master, await this.verified(master, `slot ${slot}`));
+    return this.issueConnection(master, await this.verified(master, `slot ${slot}`));
   }
 
   /**
@@ -207,12 +207,12 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
   moved(slot: number, to: HostAndPort): void {
     const owner = this.map.ownerOf(slot);
     const held = owner === null ? undefined : this.watched.get(owner);
-    this.askFirst([this.toReachable(to), ...(held === undefined ? [] : [held.master.address])]);
+    this.queryFirst([this.toReachable(to), ...(held === undefined ? [] : [held.master.address])]);
   }
 
   // Rounds of queries
 
-  private askFirst(nodes: HostAndPort[]): void {
+  private queryFirst(nodes: HostAndPort[]): void {
     this.preferredNodes = nodes;
     this.restartRound();
   }
@@ -226,17 +226,17 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
       timers: this.timers,
       timeoutMs: this.timeoutMs,
       toReachable: this.toReachable,
-      ask: (node, callback) => this.queries.of(node).ask(callback),
-      onAnswer: (node, views) => this.acceptViews(node, views),
+      queryNode: (node, callback) => this.queries.of(node).query(callback),
+      onResponse: (node, views) => this.acceptViews(node, views),
       onRefusal: ({ source }) => this.list.moveToEnd(source),
-      onEnd: (answered, refusals, asked) => this.finishRound(answered, refusals, asked),
+      onEnd: (responderCount, refusals, queried) => this.finishRound(responderCount, refusals, queried),
     });
   }
 
   private acceptViews(node: HostAndPort, views: readonly NodeView[]): void {
     // The next round asks other nodes, so that every node is asked in turn.
     this.list.moveToEnd(node);
-    this.map.take(views, node);
+    this.map.merge(views, node);
     const reachable = views.filter(({ flags }) => !flags.has('fail') && !flags.has('handshake'));
     this.list.learn(
       reachable.flatMap(({ address, flags }) => {
@@ -247,13 +247,17 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     if (this.isWatching && this.hasMap) this.reconcile();
   }
 
-  private finishRound(answered: number, refusals: readonly Refusal[], asked: readonly HostAndPort[]): void {
-    this.queries.keepOnly([...this.nodes, ...asked]);
-    if (answered > 0 && !this.hasMap) {
+  private finishRound(
+    responderCount: number,
+    refusals: readonly Refusal[],
+    queried: readonly HostAndPort[],
+  ): void {
+    this.queries.keepOnly([...this.nodes, ...queried]);
+    if (responderCount > 0 && !this.hasMap) {
       this.hasMap = true;
       if (this.isWatching) this.reconcile();
     }
-    this.endRound(answered === 0 ? new DiscoveryError('any slot', refusals) : undefined);
+    this.endRound(responderCount === 0 ? new DiscoveryError('any slot', refusals) : undefined);
     if (this.isWatching) this.subscriptions.update();
   }
 
@@ -354,7 +358,7 @@ export class ClusterDiscovery extends Discovery<ClusterMaster, void> {
     this.failedChecks.delete(id);
     watched.check?.close();
     watched.watch?.close();
-    this.closeHandedOut(reason, (master) => master.id === id);
+    this.closeIssuedConnections(reason, (master) => master.id === id);
     this.reportedOwners.forEach((holder, slot) => {
       if (holder === id) this.reportedOwners[slot] = null;
     });

@@ -61,7 +61,7 @@ export function parseClusterNodes(text: string): NodeView[] {
 
 /** Parses one line of the reply. Returns null for a line in another format. */
 export function parseNodeLine(line: string): NodeView | null {
-  const [id, addressText, flagText, masterId, , , configEpoch, linkState, ...slotWords] = line.split(' ');
+  const [id, addressText, flagText, masterId, , , configEpoch, linkState, ...slotFields] = line.split(' ');
   if (id === undefined || addressText === undefined || flagText === undefined || linkState === undefined)
     return null;
   const address = parseNodeAddress(addressText);
@@ -78,9 +78,9 @@ export function parseNodeLine(line: string): NodeView | null {
     masterId: flags.has('slave') ? masterId! : null,
     configEpoch: Number(configEpoch),
     isConnected: linkState === 'connected',
-    slots: slotWords.filter((word) => word !== '' && !word.startsWith('[')),
-    migrating: openSlots(slotWords, '>'),
-    importing: openSlots(slotWords, '<'),
+    slots: slotFields.filter((field) => field !== '' && !field.startsWith('[')),
+    migrating: openSlots(slotFields, '>'),
+    importing: openSlots(slotFields, '<'),
   };
 }
 
@@ -108,10 +108,10 @@ export function slotCountIn(view: Pick<NodeView, 'slots'>): number {
   return rangesOf(view).reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
 
-function openSlots(words: readonly string[], direction: '<' | '>'): Map<number, string> {
+function openSlots(fields: readonly string[], direction: '<' | '>'): Map<number, string> {
   const slots = new Map<number, string>();
-  for (const word of words) {
-    const match = /^\[([0-9]+)-([<>])-([^\]]*)\]$/.exec(word);
+  for (const field of fields) {
+    const match = /^\[([0-9]+)-([<>])-([^\]]*)\]$/.exec(field);
     if (match !== null && match[2] === direction) slots.set(Number(match[1]), match[3]!);
   }
   return slots;

@@ -4,11 +4,11 @@ import { parseClusterNodes, type NodeView } from './cluster-nodes.js';
 import type { ClientPlatform } from './connection.js';
 import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
-import { KeptConnection } from './kept-connection.js';
+import { ReusableConnection } from './reusable-connection.js';
 import { ReplyError, type Reply } from './reply.js';
 
 export class ClusterQuery {
-  private readonly connection: KeptConnection;
+  private readonly connection: ReusableConnection;
 
   constructor(
     platform: ClientPlatform,
@@ -17,11 +17,11 @@ export class ClusterQuery {
     /** The timeout for the connection and the reply together. */
     private readonly timeoutMs: number,
   ) {
-    this.connection = new KeptConnection(platform, address, credentials, timeoutMs);
+    this.connection = new ReusableConnection(platform, address, credentials, timeoutMs);
   }
 
   /** Sends the query. Calls back exactly once, with the error or with the node's view. */
-  ask(callback: (answer: Error | readonly NodeView[]) => void): void {
+  query(callback: (response: Error | readonly NodeView[]) => void): void {
     this.connection
       .open()
       .ask(['CLUSTER', 'NODES'], (error, reply) => callback(error ?? readView(reply)), this.timeoutMs);
@@ -35,7 +35,7 @@ export class ClusterQuery {
 function readView(reply: Reply): Error | readonly NodeView[] {
   if (reply instanceof ReplyError) return reply;
   const views = typeof reply === 'string' ? parseClusterNodes(reply) : [];
-  const hasSense = views.every(({ configEpoch }) => Number.isSafeInteger(configEpoch) && configEpoch >= 0);
-  if (views.length > 0 && hasSense) return views;
+  const isPlausible = views.every(({ configEpoch }) => Number.isSafeInteger(configEpoch) && configEpoch >= 0);
+  if (views.length > 0 && isPlausible) return views;
   return new ClientError('BAD_ANSWER', 'The reply to CLUSTER NODES has an unknown format');
 }

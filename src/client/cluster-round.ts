@@ -3,7 +3,7 @@
  * is slow.
  *
  * A node that does not reach most masters may be on the stale side of a partition. In that case the round also queries the nodes that it
- * suspects, and waits longer (round-waits.ts). A response that arrives after the end is still passed on.
+ * suspects, and waits longer (round-timeouts.ts). A response that arrives after the end is still passed on.
  */
 import { isError } from '../base/platform/is-error.js';
 import type { Timer, Timers } from '../base/platform/platform.js';
@@ -12,9 +12,9 @@ import { isSuspected, reachesMajority, type NodeView } from './cluster-nodes.js'
 import { Deadline, TLS_TURNS } from './deadline.js';
 import type { Refusal } from './discovery.js';
 import { ClientError } from './errors.js';
-import { GRACE_MS } from './round-waits.js';
+import { GRACE_MS } from './round-timeouts.js';
 
-const ASKED_NODES = 3;
+const NODES_PER_ROUND = 3;
 /** Limits the queries to the other side of a partition in a large cluster. */
 const MAX_SUSPECTED_NODES = 8;
 
@@ -25,12 +25,12 @@ export interface ClusterRoundContext {
   /** The timeout for a node, unless only a minority has responded. */
   readonly timeoutMs: number;
   readonly toReachable: (announced: HostAndPort) => HostAndPort;
-  ask(node: HostAndPort, callback: (answer: Error | readonly NodeView[]) => void): void;
+  queryNode(node: HostAndPort, callback: (response: Error | readonly NodeView[]) => void): void;
   /** Called for each answer as it arrives. */
-  onAnswer(node: HostAndPort, views: readonly NodeView[]): void;
+  onResponse(node: HostAndPort, views: readonly NodeView[]): void;
   onRefusal(refusal: Refusal): void;
   /** Called once. The refusals are in the order of arrival. */
-  onEnd(answered: number, refusals: readonly Refusal[], asked: readonly HostAndPort[]): void;
+  onEnd(responders: number, refusals: readonly Refusal[], queried: readonly HostAndPort[]): void;
 }
 
 interface Query {
@@ -41,17 +41,17 @@ interface Query {
 
 export class ClusterRound {
   /** The nodes that are still to be queried, and the queries that were sent, both by address. */
-  private readonly unasked: Map<string, HostAndPort>;
+  private readonly candidates: Map<string, HostAndPort>;
   private readonly queries = new Map<string, Query>();
   private readonly refusals: Refusal[] = [];
   /** The ids of the nodes that have answered, and of those among them that reach most masters. */
-  private readonly answered = new Set<string>();
+  private readonly responders = new Set<string>();
   private readonly inMajority = new Set<string>();
-  private hasAskedSuspected = false;
+  private hasQueriedSuspected = false;
   private hasEnded = false;
 
   constructor(private readonly context: ClusterRoundContext) {
-    this.unasked = new Map(context.nodes.map((node) => [formatAddress(node), node]));
+    this.candidates = new Map(context.nodes.map((node) => [formatAddress(node), node]));
   }
 
   start(): void {
@@ -69,16 +69,17 @@ export class ClusterRound {
 
   private advance(): void {
     if (this.hasEnded) return;
-    const { answered, inMajority } = this;
+    const { responders, inMajority } = this;
     const isConfirmed = inMajority.size > 1;
     // Limit the attempts, because otherwise all nodes that are unreachable at their announced addresses would be tried in turn.
-    const hasTriedEnough = answered.size > 0 && this.count('slow') + this.count('overdue') >= ASKED_NODES;
-    for (const node of this.unasked.values()) {
-      if (answered.size + this.count('awaited') >= ASKED_NODES || hasTriedEnough) break;
+    const hasTriedEnough =
+      responders.size > 0 && this.count('slow') + this.count('overdue') >= NODES_PER_ROUND;
+    for (const node of this.candidates.values()) {
+      if (responders.size + this.count('awaited') >= NODES_PER_ROUND || hasTriedEnough) break;
       if (isConfirmed && this.count('slow') > 0) break;
-      this.ask(node);
+      this.queryNode(node);
     }
-    const isMinority = answered.size > 0 && inMajority.size === 0;
+    const isMinority = responders.size > 0 && inMajority.size === 0;
     const awaitedCount =
       this.count('awaited') +
       (isConfirmed ? 0 : this.count('slow')) +
@@ -86,7 +87,7 @@ export class ClusterRound {
     if (awaitedCount === 0) this.end();
   }
 
-  private ask(node: HostAndPort): void {
+  private queryNode(node: HostAndPort): void {
     const { context } = this;
     const key = formatAddress(node);
     if (this.queries.has(key)) return;
@@ -99,35 +100,35 @@ export class ClusterRound {
       new Deadline(context.timers, context.timeoutMs, TLS_TURNS, become('overdue')),
     ];
     const query: Query = { node, state: 'awaited', timers };
-    this.unasked.delete(key);
+    this.candidates.delete(key);
     this.queries.set(key, query);
-    context.ask(node, (answer) => {
+    context.queryNode(node, (response) => {
       for (const timer of timers) timer.cancel();
       query.state = 'done';
-      if (!isError(answer)) this.take(node, answer);
-      else if (!this.hasEnded) this.refuse({ source: node, error: answer });
+      if (!isError(response)) this.handleResponse(node, response);
+      else if (!this.hasEnded) this.refuse({ source: node, error: response });
       this.advance();
     });
   }
 
-  private take(node: HostAndPort, views: readonly NodeView[]): void {
+  private handleResponse(node: HostAndPort, views: readonly NodeView[]): void {
     const { context } = this;
-    context.onAnswer(node, views);
+    context.onResponse(node, views);
     if (this.hasEnded) return;
     const id = views.find(({ flags }) => flags.has('myself'))?.id ?? formatAddress(node);
     const addressOf = ({ address }: NodeView) => (address === null ? [] : context.toReachable(address));
     const peers = views
       .filter(({ flags }) => !flags.has('myself') && !flags.has('handshake'))
       .sort((a, b) => Math.sign(b.slots.length) - Math.sign(a.slots.length));
-    this.answered.add(id);
+    this.responders.add(id);
     for (const peer of peers.filter((view) => !isSuspected(view)).flatMap(addressOf))
-      if (!this.queries.has(formatAddress(peer))) this.unasked.set(formatAddress(peer), peer);
+      if (!this.queries.has(formatAddress(peer))) this.candidates.set(formatAddress(peer), peer);
     if (reachesMajority(views)) {
       this.inMajority.add(id);
-    } else if (this.inMajority.size === 0 && !this.hasAskedSuspected) {
-      this.hasAskedSuspected = true;
+    } else if (this.inMajority.size === 0 && !this.hasQueriedSuspected) {
+      this.hasQueriedSuspected = true;
       for (const peer of peers.filter(isSuspected).flatMap(addressOf).slice(0, MAX_SUSPECTED_NODES))
-        this.ask(peer);
+        this.queryNode(peer);
     }
   }
 
@@ -144,7 +145,7 @@ export class ClusterRound {
         this.refuse({ source: node, error: new ClientError('TIMEOUT', 'No answer within the timeout') });
     }
     this.context.onEnd(
-      this.answered.size,
+      this.responders.size,
       this.refusals,
       queries.map(({ node }) => node),
     );

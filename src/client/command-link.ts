@@ -24,7 +24,7 @@ export interface CommandLinkOwner {
   /** In pub/sub mode: a message, the confirmation of SUBSCRIBE, or the error that refuses it. */
   onMessage?(reply: Reply): void;
   /** Sees each reply first, and returns true if it is a push that belongs to no command. */
-  readonly takesPush?: (reply: Reply) => boolean;
+  readonly handlePush?: (reply: Reply) => boolean;
 }
 
 export interface CommandLinkOptions {
@@ -164,7 +164,7 @@ export class CommandLink {
   }
 
   private deliver(reply: Reply): void {
-    if (this.owner.takesPush?.(reply) === true) return;
+    if (this.owner.handlePush?.(reply) === true) return;
     const callback = this.pending.shift();
     if (callback !== undefined) {
       callback?.(reply);

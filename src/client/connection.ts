@@ -37,7 +37,7 @@ export interface ConnectionOptions extends Credentials {
   /** @internal While this holds, the timeout of a reply starts again instead of closing the connection. */
   readonly isServerBusy?: () => boolean;
   /** @internal Sees each reply first, and returns true if it is a push that belongs to no command. */
-  readonly takesPush?: (reply: Reply) => boolean;
+  readonly handlePush?: (reply: Reply) => boolean;
   readonly sourceAddress?: string;
 }
 
@@ -53,10 +53,10 @@ interface ConnectionEvents {
 }
 
 /** @param error the error that ended the connection before the reply; null when `reply` is the reply */
-export type AnswerCallback = (error: Error | null, reply: Reply) => void;
+export type ResponseCallback = (error: Error | null, reply: Reply) => void;
 
 interface PendingCommand {
-  readonly callback: AnswerCallback;
+  readonly callback: ResponseCallback;
   deadline: Timer | null;
 }
 
@@ -90,7 +90,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
         },
         onClose: (error) => this.close(error),
         onMessage: (reply) => this.emit('message', reply),
-        takesPush: options.takesPush,
+        handlePush: options.handlePush,
       },
     );
     this.connectDeadline = this.deadline(connectTimeoutMs, () => this.onConnectTimeout(connectTimeoutMs));
@@ -134,7 +134,7 @@ export class ClientConnection extends EventEmitter<ConnectionEvents> {
    * Sends a command immediately, without waiting for earlier replies. Calls back exactly once. An error reply is a reply. Arguments are
    * bytes, one per character.
    */
-  ask(args: readonly string[], callback: AnswerCallback, timeoutMs = this.options.callTimeoutMs): void {
+  ask(args: readonly string[], callback: ResponseCallback, timeoutMs = this.options.callTimeoutMs): void {
     if (this.closed) {
       callback(closedError(this.address), null);
       return;

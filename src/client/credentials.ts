@@ -1,6 +1,6 @@
 /** The login of a connection. Its password may change while the program runs. */
 import { bytesFromText } from '../base/resp/ascii.js';
-import { OBSERVER_NAME } from '../base/resp/observers.js';
+import { OBSERVER_NAME } from '../base/resp/well-known-names.js';
 import type { OptionReader } from './options.js';
 
 /** Text, or a function that gives the present password. The function is called for each new connection. */

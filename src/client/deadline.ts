@@ -19,15 +19,15 @@ export class Deadline implements Timer {
     private turnsLeft: number,
     private readonly onExpiry: () => void,
   ) {
-    this.timer = timers.after(limitMs, () => this.takeTurn());
+    this.timer = timers.after(limitMs, () => this.waitOneTurn());
   }
 
   cancel(): void {
     this.timer.cancel();
   }
 
-  private takeTurn(): void {
-    if (this.turnsLeft-- > 0) this.timer = this.timers.after(1, () => this.takeTurn());
+  private waitOneTurn(): void {
+    if (this.turnsLeft-- > 0) this.timer = this.timers.after(1, () => this.waitOneTurn());
     else this.onExpiry();
   }
 }

@@ -17,7 +17,7 @@ import { ClientError, reasonOf, stoppedError } from './errors.js';
 import { checkMaster } from './master-check.js';
 import type { Reply } from './reply.js';
 import { MasterWatch, type LivenessPing } from './master-watch.js';
-import { milliseconds, type OptionReaders, text, yesOrNo } from './options.js';
+import { milliseconds, type OptionReaders, text, booleanValue } from './options.js';
 import { tls, type TlsOptions } from './tls-options.js';
 import { Waiters } from './waiters.js';
 
@@ -52,7 +52,7 @@ export const DISCOVERY_OPTIONS: OptionReaders<DiscoveryOptions> = {
     read: (given) =>
       typeof given === 'function' || typeof given === 'object' ? (given as AddressMap) : undefined,
   },
-  optionalLogin: yesOrNo,
+  optionalLogin: booleanValue,
   clientName: text,
   masterTimeoutMs: milliseconds,
   pollIntervalMs: milliseconds,
@@ -98,8 +98,11 @@ export class DiscoveryError extends ClientError {
     /** One entry for each server that was asked. */
     readonly refusals: readonly Refusal[],
   ) {
-    const said = refusals.map(({ source, error }) => `${formatAddress(source)}: ${reasonOf(error)}`);
-    super('NO_MASTER', `No verified master for ${what}${said.length === 0 ? '' : ` (${said.join('; ')})`}`);
+    const reason = refusals.map(({ source, error }) => `${formatAddress(source)}: ${reasonOf(error)}`);
+    super(
+      'NO_MASTER',
+      `No verified master for ${what}${reason.length === 0 ? '' : ` (${reason.join('; ')})`}`,
+    );
   }
 }
 
@@ -137,7 +140,7 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
   protected readonly waiters = new Waiters<Answer>();
 
   /** Connections returned by `connect`, to be closed when their master must not be used any more. */
-  private readonly handedOut = new Map<ClientConnection, Master>();
+  private readonly issuedConnections = new Map<ClientConnection, Master>();
   private readonly failureFilter = new FailureFilter();
   private readonly livenessPing: LivenessPing | undefined;
   private readonly masterTimeoutMs: number;
@@ -181,7 +184,7 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
     this.poll?.cancel();
     this.retry?.cancel();
     this.release();
-    for (const connection of [...this.handedOut.keys()]) connection.close();
+    for (const connection of [...this.issuedConnections.keys()]) connection.close();
     this.waiters.reject(stoppedError());
   }
 
@@ -309,9 +312,9 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
   }
 
   /** Returns a connection to the caller, and remembers it until its master must not be used any more. */
-  protected handOut(master: Master, connection: ClientConnection): ClientConnection {
-    this.handedOut.set(connection, master);
-    connection.once('close', () => this.handedOut.delete(connection));
+  protected issueConnection(master: Master, connection: ClientConnection): ClientConnection {
+    this.issuedConnections.set(connection, master);
+    connection.once('close', () => this.issuedConnections.delete(connection));
     return connection;
   }
 
@@ -319,9 +322,13 @@ export abstract class Discovery<Master extends ResolvedMaster, Answer = unknown>
    * Closes the connections that `connect` returned for a lost master. If the master itself closed its connection, it
    * closes the others as well, and they may still carry replies.
    */
-  protected closeHandedOut(reason: Error, isConcerned: (master: Master) => boolean = () => true): void {
+  protected closeIssuedConnections(
+    reason: Error,
+    isConcerned: (master: Master) => boolean = () => true,
+  ): void {
     const mayStillBeInUse = reason instanceof ClientError && reason.code === 'CLOSED';
     if (mayStillBeInUse) return;
-    for (const [connection, master] of [...this.handedOut]) if (isConcerned(master)) connection.close(reason);
+    for (const [connection, master] of [...this.issuedConnections])
+      if (isConcerned(master)) connection.close(reason);
   }
 }

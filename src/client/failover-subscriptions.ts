@@ -45,9 +45,9 @@ export interface SubscriptionOptions {
 
 /** The new master in a message of a promotion or a switch, as it is announced. */
 export function masterInHint(channel: string, payload: string): HostAndPort {
-  const words = payload.split(' ');
-  const at = channel === SWITCH_CHANNEL ? words.length - 2 : 2;
-  return { host: words[at] ?? '', port: Number(words[at + 1]) };
+  const fields = payload.split(' ');
+  const at = channel === SWITCH_CHANNEL ? fields.length - 2 : 2;
+  return { host: fields[at] ?? '', port: Number(fields[at + 1]) };
 }
 
 /** Keeps {@link SUBSCRIPTIONS} subscriptions, if there are that many servers. The keys of its maps are addresses. */

@@ -6,7 +6,7 @@ import { ClientError } from './errors.js';
 import { ReplyError, type Reply } from './reply.js';
 
 /** Returns null when the reply to ROLE is `master`, otherwise the error. */
-export function roleProblem(address: HostAndPort, reply: Reply): Error | null {
+export function roleError(address: HostAndPort, reply: Reply): Error | null {
   if (reply instanceof ReplyError) return reply;
   const role = Array.isArray(reply) ? reply[0] : null;
   if (role === 'master') return null;
@@ -33,7 +33,7 @@ export function checkMaster(
     ['ROLE'],
     (error, reply) => {
       if (error === null) onRole(reply);
-      const problem = error ?? roleProblem(address, reply);
+      const problem = error ?? roleError(address, reply);
       if (problem !== null) connection.close(problem);
       callback(problem, connection);
     },

@@ -40,7 +40,7 @@ import {
 } from './options.js';
 import { QueryPool } from './query-pool.js';
 import type { Reply } from './reply.js';
-import { minorityWaitMs } from './round-waits.js';
+import { minorityWaitMs } from './round-timeouts.js';
 import { SentinelRound, type RoundOutcome } from './sentinel-round.js';
 import { SentinelList } from './sentinel-list.js';
 import { SentinelLogins } from './sentinel-logins.js';
@@ -176,7 +176,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
    */
   async connect(): Promise<ClientConnection> {
     const master = await this.resolve();
-    return this.handOut(master, await this.verified(master, master.name));
+    return this.issueConnection(master, await this.verified(master, master.name));
   }
 
   // Rounds of queries
@@ -205,10 +205,10 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     return round;
   }
 
-  private finishRound(outcome: RoundOutcome, asked: readonly HostAndPort[]): void {
+  private finishRound(outcome: RoundOutcome, queried: readonly HostAndPort[]): void {
     const { hint } = this;
     this.hint = null;
-    this.queries.keepOnly([...this.sentinels, ...asked]);
+    this.queries.keepOnly([...this.sentinels, ...queried]);
     if (outcome.kind === 'verified') {
       this.acceptMaster(outcome.master, outcome.connection);
       this.endRound(outcome.master);
@@ -293,7 +293,7 @@ export class MasterDiscovery extends Discovery<ResolvedMaster, ResolvedMaster> {
     const { master, watch } = this.current;
     this.current = null;
     watch.close();
-    this.closeHandedOut(reason);
+    this.closeIssuedConnections(reason);
     this.emit('lost', master, reason);
   }
 }

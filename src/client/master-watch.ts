@@ -6,7 +6,7 @@ import type { Timer } from '../base/platform/platform.js';
 import { formatAddress, type HostAndPort } from './address.js';
 import type { ClientConnection, ClientPlatform } from './connection.js';
 import { ClientError } from './errors.js';
-import { roleProblem } from './master-check.js';
+import { roleError } from './master-check.js';
 import type { Reply } from './reply.js';
 
 export interface LivenessPing {
@@ -50,7 +50,7 @@ export class MasterWatch {
     this.connection.ask(['ROLE'], (error, reply) => {
       if (error !== null) return;
       this.onRole(reply);
-      const problem = roleProblem(this.address, reply);
+      const problem = roleError(this.address, reply);
       // An error reply such as BUSY or LOADING does not tell the role.
       if (problem instanceof ClientError) this.lose(problem);
     });

@@ -10,10 +10,10 @@
 import type { Timer, Timers } from '../base/platform/platform.js';
 import { majorityOf } from '../failover/vote-count.js';
 import { formatAddress, sameAddress } from './address.js';
-import type { SentinelAnswer } from './sentinel-query.js';
+import type { SentinelResponse } from './sentinel-query.js';
 
 /** Five hello periods. A sentinel that has not heard of a failover by then goes on without it. */
-const LASTING_MS = 10_000;
+const STABLE_MAJORITY_MS = 10_000;
 
 /** The sentinels that agree on an outdated configuration. */
 export interface Majority<Report> {
@@ -31,7 +31,7 @@ export interface RoundFacts {
 }
 
 export class NewestConfiguration {
-  private newest: SentinelAnswer | null = null;
+  private newest: SentinelResponse | null = null;
   /** The ids of the sentinels that belong to the newest configuration, each with the epoch that it last reported. */
   private group = new Map<string, number>();
   /** The setup that the current one has replaced. One of its sentinels may still be running. */
@@ -46,12 +46,12 @@ export class NewestConfiguration {
   }
 
   /** Whether a response is acceptable, and has a higher epoch than all before. */
-  isNewer(answer: SentinelAnswer): boolean {
-    return answer.configEpoch > this.epoch && this.objectionTo(answer) === null;
+  isNewer(response: SentinelResponse): boolean {
+    return response.configEpoch > this.epoch && this.rejectionReason(response) === null;
   }
 
   /** Why a response is rejected; null if it is acceptable. */
-  objectionTo({ id, master, configEpoch }: SentinelAnswer): string | null {
+  rejectionReason({ id, master, configEpoch }: SentinelResponse): string | null {
     const { newest, abandoned } = this;
     if (newest === null) return null;
     const claim = `Names ${formatAddress(master)} with config epoch ${configEpoch}`;
@@ -62,36 +62,36 @@ export class NewestConfiguration {
   }
 
   /** Accepts a response that has no rejection reason. */
-  accept(answer: SentinelAnswer): void {
-    this.newest = answer;
-    this.group = new Map(answer.groupIds.map((id) => [id, this.group.get(id) ?? 0]));
-    this.group.set(answer.id, answer.configEpoch);
+  accept(response: SentinelResponse): void {
+    this.newest = response;
+    this.group = new Map(response.groupIds.map((id) => [id, this.group.get(id) ?? 0]));
+    this.group.set(response.id, response.configEpoch);
   }
 
   /** Looks for a majority among all outdated answers of a round. */
-  findMajority<Report extends { readonly answer: SentinelAnswer }>(
+  findMajority<Report extends { readonly response: SentinelResponse }>(
     outdated: readonly Report[],
     facts: RoundFacts,
   ): Majority<Report> | null {
     const { newest } = this;
     const reports =
       newest === null ? undefined : agreeing(outdated).find((each) => isMajority(each, newest, facts));
-    const isSetUpAnew = reports?.some(({ answer }) => this.isSetUpAnew(answer)) === true;
-    if (newest === null || reports === undefined || (facts.isConfirmed && !isSetUpAnew)) {
+    const isRecreated = reports?.some(({ response }) => this.isRecreated(response)) === true;
+    if (newest === null || reports === undefined || (facts.isConfirmed && !isRecreated)) {
       this.stopWaiting();
       return null;
     }
-    const { answer } = reports[0];
-    const isHarmless = sameAddress(answer.master, newest.master) || (isSetUpAnew && !facts.hasMaster);
-    return { reports, isAccepted: isHarmless || this.hasLasted(configurationKey(answer)) };
+    const { response } = reports[0];
+    const isHarmless = sameAddress(response.master, newest.master) || (isRecreated && !facts.hasMaster);
+    return { reports, isAccepted: isHarmless || this.hasLasted(configurationKey(response)) };
   }
 
   /** Goes on with the configuration of an accepted majority. */
-  restartWith(answers: readonly SentinelAnswer[]): void {
+  restartWith(responses: readonly SentinelResponse[]): void {
     const epoch = Math.max(this.newest?.configEpoch ?? 0, this.abandoned?.epoch ?? 0);
     this.abandoned = { epoch, ids: new Set(this.group.keys()) };
-    this.newest = answers[0];
-    this.group = new Map(answers.flatMap(({ groupIds }) => groupIds).map((id) => [id, 0]));
+    this.newest = responses[0];
+    this.group = new Map(responses.flatMap(({ groupIds }) => groupIds).map((id) => [id, 0]));
     this.stopWaiting();
   }
 
@@ -104,7 +104,7 @@ export class NewestConfiguration {
    * Whether a sentinel was set up from scratch. It keeps its id and its epoch in its file, so only an operator can change the id or lower
    * the epoch.
    */
-  private isSetUpAnew({ id, configEpoch }: SentinelAnswer): boolean {
+  private isRecreated({ id, configEpoch }: SentinelResponse): boolean {
     return configEpoch < (this.group.get(id) ?? Infinity);
   }
 
@@ -114,24 +114,24 @@ export class NewestConfiguration {
     const waiting = {
       key,
       hasLasted: false,
-      timer: this.timers.after(LASTING_MS, () => (waiting.hasLasted = true)),
+      timer: this.timers.after(STABLE_MAJORITY_MS, () => (waiting.hasLasted = true)),
     };
     this.waiting = waiting;
     return false;
   }
 }
 
-function configurationKey({ master, configEpoch }: SentinelAnswer): string {
+function configurationKey({ master, configEpoch }: SentinelResponse): string {
   return `${formatAddress(master)} ${configEpoch}`;
 }
 
 /** Groups the reports by their configuration. A sentinel that was asked at two addresses counts once. */
-function agreeing<Report extends { readonly answer: SentinelAnswer }>(
+function agreeing<Report extends { readonly response: SentinelResponse }>(
   reports: readonly Report[],
 ): Report[][] {
   const byConfiguration = new Map<string, Report[]>();
-  for (const report of new Map(reports.map((each) => [each.answer.id, each])).values()) {
-    const key = configurationKey(report.answer);
+  for (const report of new Map(reports.map((each) => [each.response.id, each])).values()) {
+    const key = configurationKey(report.response);
     byConfiguration.set(key, [...(byConfiguration.get(key) ?? []), report]);
   }
   return [...byConfiguration.values()];
@@ -142,14 +142,14 @@ function agreeing<Report extends { readonly answer: SentinelAnswer }>(
  * One sentinel is enough only if there has never been another.
  */
 function isMajority(
-  reports: readonly { readonly answer: SentinelAnswer }[],
-  newest: SentinelAnswer,
+  reports: readonly { readonly response: SentinelResponse }[],
+  newest: SentinelResponse,
   { listedCount }: RoundFacts,
 ): boolean {
   const count = reports.length;
   if (count === 1 && (listedCount > 1 || newest.groupIds.length > 1)) return false;
   return (
     count >= majorityOf(1 + newest.others.length) &&
-    reports.every(({ answer }) => count >= majorityOf(answer.groupIds.length))
+    reports.every(({ response }) => count >= majorityOf(response.groupIds.length))
   );
 }

@@ -47,25 +47,25 @@ export function readOptions<Options extends object>(
     }
     const usable = readers[name].read(value);
     if (usable === undefined) {
-      throw new TypeError(`${owner}: ${name} must be ${readers[name].expected}, not ${inWords(value)}`);
+      throw new TypeError(`${owner}: ${name} must be ${readers[name].expected}, not ${describeValue(value)}`);
     }
     read[name] = usable;
   }
   return read as Options;
 }
 
-export function wholeNumber(least: number, most = Number.MAX_SAFE_INTEGER): OptionReader<number> {
-  const range = most === Number.MAX_SAFE_INTEGER ? `from ${least} on` : `from ${least} to ${most}`;
+export function integer(min: number, max = Number.MAX_SAFE_INTEGER): OptionReader<number> {
+  const range = max === Number.MAX_SAFE_INTEGER ? `from ${min} on` : `from ${min} to ${max}`;
   return {
     expected: `a whole number ${range}`,
     read: (given) => {
       const value = numberFrom(given);
-      return Number.isInteger(value) && value >= least && value <= most ? value : undefined;
+      return Number.isInteger(value) && value >= min && value <= max ? value : undefined;
     },
   };
 }
 
-export const port = wholeNumber(1, 65_535);
+export const port = integer(1, 65_535);
 
 export const milliseconds: OptionReader<number> = {
   expected: 'a number of milliseconds',
@@ -80,7 +80,7 @@ export const text: OptionReader<string> = {
   read: (given) => (typeof given === 'string' ? given : undefined),
 };
 
-export const yesOrNo: OptionReader<boolean> = {
+export const booleanValue: OptionReader<boolean> = {
   expected: 'true or false',
   read: (given) => (typeof given === 'boolean' ? given : undefined),
 };
@@ -114,12 +114,12 @@ function numberFrom(given: unknown): number {
 }
 
 /** Describes an invalid value for an error message. Objects and URLs are not shown, because they may contain a password. */
-function inWords(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === 'string') return /@|:\/\//.test(value) ? 'a URL' : `'${value}'`;
   if (Array.isArray(value)) {
     const shown = value
       .slice(0, SHOWN_ELEMENTS)
-      .map((each) => (Array.isArray(each) ? 'a list' : inWords(each)));
+      .map((each) => (Array.isArray(each) ? 'a list' : describeValue(each)));
     return `[${[...shown, ...(value.length > SHOWN_ELEMENTS ? ['...'] : [])].join(', ')}]`;
   }
   if (typeof value === 'function') return 'a function';

@@ -5,8 +5,8 @@
 import type { Address, ConnectionHandler, Network } from '../base/platform/platform.js';
 import { TlsError } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
-import { ExplainingHandler, withConnect } from './explaining-handler.js';
-import { speaks } from './peer-protocol.js';
+import { ExplainingHandler, withConnect } from './close-diagnosis.js';
+import { speaksProtocol } from './tls-detection.js';
 
 export function plainNetwork(machine: ClientPlatform): Network {
   return withConnect(machine.network, (address, options, owner) =>
@@ -32,8 +32,8 @@ class PlainHandler extends ExplainingHandler {
       callback(error);
       return;
     }
-    speaks('TLS', this.machine, this.address, (does) => {
-      callback(does ? new TlsError('other', 'the server speaks TLS. Connect with --tls') : error);
+    speaksProtocol('TLS', this.machine, this.address, (expectsTls) => {
+      callback(expectsTls ? new TlsError('other', 'the server speaks TLS. Connect with --tls') : error);
     });
   }
 }

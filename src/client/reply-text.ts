@@ -10,7 +10,7 @@ export type Fields = ReadonlyMap<string, string>;
 const CONTROLS = /[\0-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 const UNUSUAL_IN_LINES = /[^ -~\r\n]|\r(?!\n)|(?<!\r)\n/;
 
-const LONGEST_DATA_BYTES = 512;
+const MAX_DATA_BYTES = 512;
 
 /** Decodes UTF-8, and writes control characters as escapes such as `\x1b`. */
 export function printable(bytes: string): string {
@@ -22,7 +22,7 @@ export function printable(bytes: string): string {
 
 /** Makes a key or an argument printable. It may be long, and need not be UTF-8. */
 export function printableData(bytes: string): string {
-  const cut = bytes.length > LONGEST_DATA_BYTES ? `${bytes.slice(0, LONGEST_DATA_BYTES)}...` : bytes;
+  const cut = bytes.length > MAX_DATA_BYTES ? `${bytes.slice(0, MAX_DATA_BYTES)}...` : bytes;
   const shown = cut.replaceAll('\\', '\\\\');
   if (bytesFromText(textFromBytes(shown)) === shown) return printable(shown);
   return printable(shown.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`));
@@ -58,7 +58,7 @@ export function addressIn(fields: Fields, host = 'ip', port = 'port'): string {
 }
 
 /** The reverse of `formatAddress`, for every host that a member may name. */
-export function partsOf(address: string): HostAndPort {
+export function splitAddress(address: string): HostAndPort {
   const colon = address.lastIndexOf(':');
   return {
     host: address.slice(0, colon).replace(/^\[(.*)\]$/, '$1'),

@@ -44,10 +44,10 @@ export class SentinelList {
    * Updates the list with an answer: the sentinel that answered, and the others that it reported. A sentinel with two
    * addresses (a name and a number, or inside and outside of a NAT) is listed once, with the configured address.
    */
-  learn(answering: ListedSentinel, runId: string | null, reported: readonly ReportedSentinel[]): void {
-    answering.runId = runId;
+  learn(responder: ListedSentinel, runId: string | null, reported: readonly ReportedSentinel[]): void {
+    responder.runId = runId;
     const kept = this.entries.filter(
-      (entry) => entry.isConfigured || entry === answering || isReported(entry),
+      (entry) => entry.isConfigured || entry === responder || isReported(entry),
     );
     const known = (other: ReportedSentinel): boolean =>
       kept.some((entry) => sameAddress(entry.address, other.address) || entry.runId === other.runId);

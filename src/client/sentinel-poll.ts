@@ -11,7 +11,7 @@ import type { ConfirmedServers } from './confirmed-servers.js';
 import type { Refusal } from './discovery.js';
 import { ClientError } from './errors.js';
 import type { ListedSentinel, SentinelList } from './sentinel-list.js';
-import type { SentinelAnswer, SentinelQuery } from './sentinel-query.js';
+import type { SentinelResponse, SentinelQuery } from './sentinel-query.js';
 
 export interface SentinelPollContext {
   /** The master's name as bytes. */
@@ -26,21 +26,21 @@ export interface SentinelPollContext {
 
 export interface Report {
   readonly sentinel: ListedSentinel;
-  readonly answer: SentinelAnswer;
+  readonly response: SentinelResponse;
 }
 
-interface Asked {
+interface QueriedSentinel {
   readonly sentinel: ListedSentinel;
   readonly query: SentinelQuery;
-  answer: SentinelAnswer | null;
+  response: SentinelResponse | null;
   error: Error | null;
   isAdmitted: boolean;
 }
 
 export class SentinelPoll {
-  private readonly asked: Asked[] = [];
+  private readonly queried: QueriedSentinel[] = [];
   /** The configured sentinels that were asked for their replicas, and those that have yet to answer. */
-  private readonly askedForReplicas = new Set<SentinelQuery>();
+  private readonly queriedForReplicas = new Set<SentinelQuery>();
   private readonly owingReplicas = new Set<SentinelQuery>();
   private isOpen = true;
 
@@ -56,23 +56,23 @@ export class SentinelPoll {
 
   /** The admitted responses, in the order of the list. */
   get reports(): Report[] {
-    return reportsOf(this.asked.filter(({ isAdmitted }) => isAdmitted));
+    return reportsOf(this.queried.filter(({ isAdmitted }) => isAdmitted));
   }
 
   get addresses(): HostAndPort[] {
-    return this.asked.map(({ sentinel }) => sentinel.address);
+    return this.queried.map(({ sentinel }) => sentinel.address);
   }
 
-  get hasAnswer(): boolean {
-    return this.asked.some(({ answer }) => answer !== null);
+  get hasResponse(): boolean {
+    return this.queried.some(({ response }) => response !== null);
   }
 
   /** The queries under way. A sentinel that has answered at another address is not awaited. */
   get awaited(): SentinelQuery[] {
-    const ids = new Set(this.reports.map(({ answer }) => answer.runId));
-    const open = this.asked.filter(
-      ({ sentinel: { runId, isConfigured }, answer, error }) =>
-        answer === null && error === null && (isConfigured || runId === null || !ids.has(runId)),
+    const ids = new Set(this.reports.map(({ response }) => response.runId));
+    const open = this.queried.filter(
+      ({ sentinel: { runId, isConfigured }, response, error }) =>
+        response === null && error === null && (isConfigured || runId === null || !ids.has(runId)),
     );
     return [...open.map(({ query }) => query), ...this.owingReplicas];
   }
@@ -83,16 +83,16 @@ export class SentinelPoll {
    */
   get hasMajority(): boolean {
     const { reports } = this;
-    const count = new Set(reports.map(({ answer }) => answer.id)).size;
+    const count = new Set(reports.map(({ response }) => response.id)).size;
     return (
-      count >= majorityOf(this.asked.filter(({ sentinel }) => sentinel.isConfigured).length) &&
+      count >= majorityOf(this.queried.filter(({ sentinel }) => sentinel.isConfigured).length) &&
       this.owingReplicas.size === 0 &&
-      reports.every(({ answer }) => count >= majorityOf(answer.groupIds.length))
+      reports.every(({ response }) => count >= majorityOf(response.groupIds.length))
     );
   }
 
   start(): void {
-    for (const sentinel of this.context.list.inOrder()) this.ask(sentinel);
+    for (const sentinel of this.context.list.inOrder()) this.querySentinel(sentinel);
   }
 
   /** Sends no further queries. Those under way go on, so that a slow sentinel is heard. */
@@ -104,16 +104,16 @@ export class SentinelPoll {
    * Why each sentinel has given no accepted response. One that is merely slower than the others is left out.
    * @param rejectionReason the reason against an admitted response
    */
-  refusals(objectionTo: (answer: SentinelAnswer) => Error | null): Refusal[] {
-    return this.asked.flatMap(({ sentinel, query, answer, error, isAdmitted }) => {
+  refusals(rejectionReason: (response: SentinelResponse) => Error | null): Refusal[] {
+    return this.queried.flatMap(({ sentinel, query, response, error, isAdmitted }) => {
       const source = sentinel.address;
-      if (answer === null) {
-        if (error === null && this.hasAnswer && !query.isSilent) return [];
+      if (response === null) {
+        if (error === null && this.hasResponse && !query.isSilent) return [];
         return { source, error: error ?? new ClientError('TIMEOUT', 'No answer within the timeout') };
       }
       const reason = isAdmitted
-        ? objectionTo(answer)
-        : new ClientError('BAD_ANSWER', this.doubtAbout({ sentinel, answer }) ?? 'Not admitted');
+        ? rejectionReason(response)
+        : new ClientError('BAD_ANSWER', this.distrustReason({ sentinel, response }) ?? 'Not admitted');
       return reason === null ? [] : { source, error: reason };
     });
   }
@@ -123,72 +123,73 @@ export class SentinelPoll {
    * moved.
    */
   admitAgreeing(): void {
-    const answered = this.asked.filter(({ answer }) => answer !== null);
-    for (const { answer } of reportsOf(answered)) {
-      const agreeing = answered.filter((other) => sameAddress(other.answer!.master, answer.master));
-      if (agreeing.length < majorityOf(answered.length)) continue;
-      this.context.confirmed?.add(answer.master);
+    const responded = this.queried.filter(({ response }) => response !== null);
+    for (const { response } of reportsOf(responded)) {
+      const agreeing = responded.filter((other) => sameAddress(other.response!.master, response.master));
+      if (agreeing.length < majorityOf(responded.length)) continue;
+      this.context.confirmed?.add(response.master);
       for (const each of agreeing) this.admit(each);
       return;
     }
   }
 
-  private ask(sentinel: ListedSentinel): void {
+  private querySentinel(sentinel: ListedSentinel): void {
     const query = this.context.queryOf(sentinel);
-    const asked: Asked = { sentinel, query, answer: null, error: null, isAdmitted: false };
-    this.asked.push(asked);
-    query.ask(this.context.masterName, (error, answer) => {
-      asked.answer = answer;
-      asked.error = error;
-      if (answer !== null && sentinel.isConfigured) this.context.confirmed?.add(answer.master);
+    const queried: QueriedSentinel = { sentinel, query, response: null, error: null, isAdmitted: false };
+    this.queried.push(queried);
+    query.query(this.context.masterName, (error, response) => {
+      queried.response = response;
+      queried.error = error;
+      if (response !== null && sentinel.isConfigured) this.context.confirmed?.add(response.master);
       this.review();
     });
   }
 
   private review(): void {
-    const next = (): Asked | undefined =>
-      this.asked.find(
-        ({ sentinel, answer, isAdmitted }) =>
-          answer !== null && !isAdmitted && this.doubtAbout({ sentinel, answer }) === null,
+    const next = (): QueriedSentinel | undefined =>
+      this.queried.find(
+        ({ sentinel, response, isAdmitted }) =>
+          response !== null && !isAdmitted && this.distrustReason({ sentinel, response }) === null,
       );
-    for (let asked = next(); asked !== undefined; asked = next()) this.admit(asked);
-    if (this.isOpen) this.askForReplicas();
+    for (let queried = next(); queried !== undefined; queried = next()) this.admit(queried);
+    if (this.isOpen) this.requestReplicas();
     this.onChange();
   }
 
-  private admit(asked: Asked): void {
-    const { sentinel, answer } = asked;
-    if (answer === null) return;
-    asked.isAdmitted = true;
-    this.onAdmitted({ sentinel, answer });
+  private admit(queried: QueriedSentinel): void {
+    const { sentinel, response } = queried;
+    if (response === null) return;
+    queried.isAdmitted = true;
+    this.onAdmitted({ sentinel, response });
     if (!this.isOpen || this.context.list.ignoresPeers) return;
-    for (const { address: announced, runId } of answer.peers) {
+    for (const { address: announced, runId } of response.peers) {
       const address = this.context.toReachable(announced);
       if (!this.addresses.some((known) => sameAddress(known, address)))
-        this.ask({ address, isConfigured: false, runId });
+        this.querySentinel({ address, isConfigured: false, runId });
     }
   }
 
-  private doubtAbout({ sentinel, answer }: Report): string | null {
+  private distrustReason({ sentinel, response }: Report): string | null {
     if (sentinel.isConfigured) return null;
-    if (this.context.confirmed?.has(answer.master) === false)
-      return `Names ${formatAddress(answer.master)}, which no configured sentinel and no verified server has named`;
+    if (this.context.confirmed?.has(response.master) === false)
+      return `Names ${formatAddress(response.master)}, which no configured sentinel and no verified server has named`;
     const isKnown =
-      answer.runId === null ||
-      answer.runId === sentinel.runId ||
-      this.reports.some((other) => other.answer.groupIds.includes(answer.id));
+      response.runId === null ||
+      response.runId === sentinel.runId ||
+      this.reports.some((other) => other.response.groupIds.includes(response.id));
     return isKnown ? null : 'Has an id that the other sentinels do not know';
   }
 
   /** Asks the configured sentinels for their replicas, because a stale sentinel knows the new master as a replica. */
-  private askForReplicas(): void {
+  private requestReplicas(): void {
     const { confirmed, masterName } = this.context;
-    if (!this.asked.some(({ answer }) => answer !== null && confirmed?.has(answer.master) === false)) return;
-    for (const { sentinel, query, answer } of this.asked) {
-      if (!sentinel.isConfigured || answer === null || this.askedForReplicas.has(query)) continue;
-      this.askedForReplicas.add(query);
+    if (!this.queried.some(({ response }) => response !== null && confirmed?.has(response.master) === false))
+      return;
+    for (const { sentinel, query, response } of this.queried) {
+      if (!sentinel.isConfigured || response === null || this.queriedForReplicas.has(query)) continue;
+      this.queriedForReplicas.add(query);
       this.owingReplicas.add(query);
-      query.askReplicas(masterName, (replicas) => {
+      query.queryReplicas(masterName, (replicas) => {
         this.owingReplicas.delete(query);
         for (const replica of replicas) confirmed?.add(replica);
         this.review();
@@ -197,6 +198,6 @@ export class SentinelPoll {
   }
 }
 
-function reportsOf(asked: readonly Asked[]): Report[] {
-  return asked.flatMap(({ sentinel, answer }) => (answer === null ? [] : { sentinel, answer }));
+function reportsOf(queried: readonly QueriedSentinel[]): Report[] {
+  return queried.flatMap(({ sentinel, response }) => (response === null ? [] : { sentinel, response }));
 }

@@ -10,11 +10,11 @@ import { formatAddress, type HostAndPort } from './address.js';
 import type { ClientPlatform } from './connection.js';
 import type { Credentials } from './credentials.js';
 import { ClientError } from './errors.js';
-import { KeptConnection } from './kept-connection.js';
+import { ReusableConnection } from './reusable-connection.js';
 import { fieldsOf, ReplyError, type Reply } from './reply.js';
 import type { ReportedSentinel } from './sentinel-list.js';
 
-export interface SentinelAnswer {
+export interface SentinelResponse {
   /** The announced address, before translation by an address map. */
   readonly master: HostAndPort;
   readonly configEpoch: number;
@@ -30,12 +30,12 @@ export interface SentinelAnswer {
   readonly peers: readonly ReportedSentinel[];
 }
 
-type AnswerCallback = (error: Error | null, answer: SentinelAnswer | null) => void;
+type ResponseCallback = (error: Error | null, response: SentinelResponse | null) => void;
 
 export class SentinelQuery {
   /** Whether a query has timed out, and none has been answered since. */
   isSilent = false;
-  private readonly connection: KeptConnection;
+  private readonly connection: ReusableConnection;
 
   constructor(
     platform: ClientPlatform,
@@ -44,14 +44,14 @@ export class SentinelQuery {
     /** The timeout for the connection and the replies together. */
     private readonly timeoutMs: number,
   ) {
-    this.connection = new KeptConnection(platform, address, credentials, timeoutMs);
+    this.connection = new ReusableConnection(platform, address, credentials, timeoutMs);
   }
 
   /** Sends the query and calls back exactly once. */
-  ask(masterName: string, callback: AnswerCallback): void {
+  query(masterName: string, callback: ResponseCallback): void {
     const connection = this.connection.open();
     const replies: Reply[] = [];
-    let answered = false;
+    let replyCount = false;
     const commands = [
       // The address is requested before the epoch. If the configuration changes in between, an old address may count as new until the next
       // query. The other order could make a new address look old, and an outdated sentinel would win over it.
@@ -64,13 +64,13 @@ export class SentinelQuery {
       connection.ask(
         command,
         (error, reply) => {
-          if (answered) return;
+          if (replyCount) return;
           if (error === null) replies.push(reply);
           if (error === null && replies.length < commands.length) return;
-          answered = true;
+          replyCount = true;
           if (error === null) this.isSilent = false;
           else if (error instanceof ClientError && error.code === 'TIMEOUT') this.isSilent = true;
-          const result = error ?? readAnswer(this.connection.address, masterName, replies);
+          const result = error ?? parseResponse(this.connection.address, masterName, replies);
           // Reconnect, because the next connection may be given a login (sentinel-logins.ts).
           if (result instanceof ReplyError && result.code === 'NOAUTH') connection.close();
           if (isError(result)) callback(result, null);
@@ -82,7 +82,7 @@ export class SentinelQuery {
   }
 
   /** Calls back with the announced addresses; with none if the sentinel refuses or fails. */
-  askReplicas(masterName: string, callback: (replicas: readonly HostAndPort[]) => void): void {
+  queryReplicas(masterName: string, callback: (replicas: readonly HostAndPort[]) => void): void {
     this.connection.open().ask(
       ['SENTINEL', 'REPLICAS', masterName],
       (error, reply) => {
@@ -98,11 +98,11 @@ export class SentinelQuery {
   }
 }
 
-function readAnswer(
+function parseResponse(
   source: HostAndPort,
   masterName: string,
   replies: readonly Reply[],
-): SentinelAnswer | Error {
+): SentinelResponse | Error {
   const [address, master, others, runId] = replies as [Reply, Reply, Reply, Reply];
   if (address instanceof ReplyError) return address;
   if (address === null)

@@ -2,7 +2,7 @@
  * One round of queries to a Sentinel group: chooses among the responses (sentinel-poll.ts), and verifies the master with ROLE.
  *
  * The highest epoch wins, whatever the order of the responses. The round chooses when all sentinels have responded or failed, or a grace
- * period after its start if a majority has responded (round-waits.ts). A discovery that follows the group skips that period, so that a dead
+ * period after its start if a majority has responded (round-timeouts.ts). A discovery that follows the group skips that period, so that a dead
  * sentinel does not delay a failover. A response that comes too late still supersedes an older master.
  */
 import type { Timer, Timers } from '../base/platform/platform.js';
@@ -13,7 +13,7 @@ import { Deadline, TLS_TURNS } from './deadline.js';
 import type { Refusal, ResolvedMaster } from './discovery.js';
 import { ClientError } from './errors.js';
 import type { NewestConfiguration } from './newest-configuration.js';
-import { GRACE_MS } from './round-waits.js';
+import { GRACE_MS } from './round-timeouts.js';
 import { SentinelPoll, type Report, type SentinelPollContext } from './sentinel-poll.js';
 
 export type RoundOutcome =
@@ -92,8 +92,8 @@ export class SentinelRound {
 
   private consider(report: Report): void {
     const { context } = this;
-    if (!context.newest.isNewer(report.answer)) return;
-    context.newest.accept(report.answer);
+    if (!context.newest.isNewer(report.response)) return;
+    context.newest.accept(report.response);
     context.onNewer(this.masterOf(report));
   }
 
@@ -101,21 +101,21 @@ export class SentinelRound {
     const { context, poll } = this;
     if (this.ended || this.check?.epoch === context.newest.epoch) return;
     this.cancelCheck();
-    const { awaited, hasAnswer } = poll;
+    const { awaited, hasResponse } = poll;
     // A sentinel that let its last query time out is not awaited again.
     const isComplete =
       awaited.length === 0 ||
-      (hasAnswer
+      (hasResponse
         ? (context.isFollowing || this.isGraceOver) && awaited.every(({ isSilent }) => isSilent)
         : this.isTimeoutOver);
     if (isComplete && poll.reports.length === 0) poll.admitAgreeing();
     if (this.ended) return;
     const current = this.currentReports();
-    const outdated = poll.reports.filter(({ answer }) => context.newest.objectionTo(answer) !== null);
+    const outdated = poll.reports.filter(({ response }) => context.newest.rejectionReason(response) !== null);
     const isClear =
       poll.hasMajority &&
       (context.isFollowing || this.isGraceOver) &&
-      current.every(({ answer }) => sameAddress(answer.master, current[0].answer.master));
+      current.every(({ response }) => sameAddress(response.master, current[0].response.master));
     if (!isComplete && !isClear) return;
     const best = current.find((report) => !this.hasFailed(report));
     // The outdated sentinels may have been set up from scratch. Only all responses show whether they are a majority.
@@ -129,16 +129,16 @@ export class SentinelRound {
   /** The answers with the greatest epoch. If an operator has made them differ, the master that most sentinels name is first. */
   private currentReports(): Report[] {
     const current = this.poll.reports.filter(
-      ({ answer }) => this.context.newest.objectionTo(answer) === null,
+      ({ response }) => this.context.newest.rejectionReason(response) === null,
     );
-    const votes = ({ answer }: Report): number =>
-      current.filter((other) => sameAddress(other.answer.master, answer.master)).length;
+    const votes = ({ response }: Report): number =>
+      current.filter((other) => sameAddress(other.response.master, response.master)).length;
     return current.toSorted((a, b) => votes(b) - votes(a));
   }
 
   private follow(report: Report): void {
     const { newest } = this.context;
-    newest.accept(report.answer);
+    newest.accept(report.response);
     this.prefer(report);
     this.verify(report, () => newest.stopWaiting());
   }
@@ -150,7 +150,7 @@ export class SentinelRound {
   private weighOutdated(outdated: readonly Report[], confirming: Report | null): void {
     const { context } = this;
     const { newest } = context;
-    if (confirming !== null) newest.accept(confirming.answer);
+    if (confirming !== null) newest.accept(confirming.response);
     const majority = newest.findMajority(outdated, {
       listedCount: context.list.inOrder().length,
       hasMaster: context.hasMaster(),
@@ -158,7 +158,7 @@ export class SentinelRound {
     });
     if (majority?.isAccepted === true && !this.hasFailed(majority.reports[0])) {
       this.verify(majority.reports[0], () => {
-        newest.restartWith(majority.reports.map(({ answer }) => answer));
+        newest.restartWith(majority.reports.map(({ response }) => response));
         this.prefer(majority.reports[0]);
       });
     } else if (confirming === null) {
@@ -169,19 +169,19 @@ export class SentinelRound {
     }
   }
 
-  private prefer({ sentinel, answer }: Report): void {
+  private prefer({ sentinel, response }: Report): void {
     const { list, toReachable } = this.context;
     list.moveToFront(sentinel);
-    const others = answer.others.map((other) => ({ ...other, address: toReachable(other.address) }));
-    list.learn(sentinel, answer.runId, others);
+    const others = response.others.map((other) => ({ ...other, address: toReachable(other.address) }));
+    list.learn(sentinel, response.runId, others);
   }
 
-  private masterOf({ sentinel, answer }: Report): ResolvedMaster {
+  private masterOf({ sentinel, response }: Report): ResolvedMaster {
     return {
       name: textFromBytes(this.context.masterName),
-      address: this.context.toReachable(answer.master),
-      announced: answer.master,
-      configEpoch: answer.configEpoch,
+      address: this.context.toReachable(response.master),
+      announced: response.master,
+      configEpoch: response.configEpoch,
       source: sentinel.address,
     };
   }
@@ -222,9 +222,9 @@ export class SentinelRound {
   }
 
   private fail(): void {
-    const refusals = this.poll.refusals((answer) => {
-      const objection = this.context.newest.objectionTo(answer);
-      return objection === null ? null : new ClientError('OLD_EPOCH', objection);
+    const refusals = this.poll.refusals((response) => {
+      const rejection = this.context.newest.rejectionReason(response);
+      return rejection === null ? null : new ClientError('OLD_EPOCH', rejection);
     });
     this.end({ kind: 'failed', refusals: [...refusals, ...this.failedChecks.values()] });
   }

@@ -37,7 +37,7 @@ export class SlotMap {
    * Merges one node's view into the map.
    * @param source the node that was queried
    */
-  take(views: readonly NodeView[], source: HostAndPort): void {
+  merge(views: readonly NodeView[], source: HostAndPort): void {
     for (const view of views) {
       if (view.flags.has('myself')) this.release(view);
     }
@@ -61,11 +61,11 @@ export class SlotMap {
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       const id = this.ownerIds[slot]!;
       if (id === null) continue;
-      const own = ranges.get(id) ?? [];
-      const last = own.at(-1);
+      const ownedSlots = ranges.get(id) ?? [];
+      const last = ownedSlots.at(-1);
       if (last?.last === slot - 1) last.last = slot;
-      else own.push({ first: slot, last: slot });
-      ranges.set(id, own);
+      else ownedSlots.push({ first: slot, last: slot });
+      ranges.set(id, ownedSlots);
     }
     return new Map([...ranges].map(([id, slots]) => [id, { id, ...this.known.get(id)!, slots }]));
   }
@@ -88,10 +88,11 @@ export class SlotMap {
 
   /** Removes the slots that a node no longer claims in its own answer. */
   private release(view: NodeView): void {
-    const own = new Uint8Array(SLOT_COUNT);
-    if (view.masterId === null) for (const { first, last } of rangesOf(view)) own.fill(1, first, last + 1);
+    const ownedSlots = new Uint8Array(SLOT_COUNT);
+    if (view.masterId === null)
+      for (const { first, last } of rangesOf(view)) ownedSlots.fill(1, first, last + 1);
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      if (this.ownerIds[slot] !== view.id || own[slot] === 1) continue;
+      if (this.ownerIds[slot] !== view.id || ownedSlots[slot] === 1) continue;
       this.ownerIds[slot] = null;
       this.epochs[slot] = NO_EPOCH;
     }

@@ -33,7 +33,7 @@ export class TlsFileError extends Error {
 }
 
 /** Where systems keep their trusted CAs: Debian, Red Hat, Alpine and macOS. */
-const SYSTEM_AUTHORITIES = [
+const SYSTEM_CA_PATHS = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
   '/etc/ssl/cert.pem',
@@ -91,7 +91,7 @@ export function withTlsFiles(
       return present();
     },
     advice,
-    examines: true,
+    diagnosesSlowHandshakes: true,
   };
   return { ...platform, network: tlsNetwork(platform, options) };
 }
@@ -111,16 +111,16 @@ function readChecked(platform: Platform, files: TlsFiles, keyOption: string): Tl
 function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {
   const { disk } = platform;
   const { caFile, caDirectory, isUnchecked = false, serverName, ciphers, cipherSuites } = files;
-  const hasOwnAuthorities = caFile !== undefined || caDirectory !== undefined;
-  const authorities = [
+  const hasCustomCa = caFile !== undefined || caDirectory !== undefined;
+  const caCertificates = [
     ...(caFile === undefined ? [] : [readFile(disk, caFile)]),
     ...(caDirectory === undefined ? [] : readDirectory(platform, caDirectory)),
-    ...(hasOwnAuthorities || isUnchecked ? [] : systemAuthorities(platform)),
+    ...(hasCustomCa || isUnchecked ? [] : systemCaCertificates(platform)),
   ];
   const identity = readIdentity(disk, files);
   return {
-    verification: verificationOf(hasOwnAuthorities, isUnchecked),
-    ...(authorities.length === 0 ? {} : { authorities }),
+    verification: verificationOf(hasCustomCa, isUnchecked),
+    ...(caCertificates.length === 0 ? {} : { authorities: caCertificates }),
     ...(identity === null ? {} : { identity }),
     ...(serverName === undefined ? {} : { serverName }),
     ...(ciphers === undefined ? {} : { ciphers }),
@@ -132,9 +132,9 @@ function readFiles(platform: Platform, files: TlsFiles): TlsClientSettings {
  * As with redis-cli, a certificate from the user's own CA is accepted for every host, because cluster nodes announce addresses that their
  * certificates rarely name. A public CA issues certificates to anybody, so there the name is verified.
  */
-function verificationOf(hasOwnAuthorities: boolean, isUnchecked: boolean): TlsClientSettings['verification'] {
+function verificationOf(hasCustomCa: boolean, isUnchecked: boolean): TlsClientSettings['verification'] {
   if (isUnchecked) return 'none';
-  return hasOwnAuthorities ? 'authority' : 'authority and name';
+  return hasCustomCa ? 'authority' : 'authority and name';
 }
 
 function readIdentity(disk: Disk, { certificateFile, keyFile }: TlsFiles): TlsIdentity | null {
@@ -173,10 +173,10 @@ function readDirectory({ disk, tls }: Platform, directory: string): Buffer[] {
 }
 
 /** The system's CA certificates. Empty if they are in none of the usual locations; the platform then uses its built-in ones. */
-function systemAuthorities({ disk, processes }: Platform): Buffer[] {
+function systemCaCertificates({ disk, processes }: Platform): Buffer[] {
   // OpenSSL, and so redis-cli, reads this variable.
-  const places = [processes.environment.SSL_CERT_FILE ?? [], SYSTEM_AUTHORITIES].flat();
-  const path = places.find((candidate) => disk.statusSync(candidate)?.isFile === true);
+  const paths = [processes.environment.SSL_CERT_FILE ?? [], SYSTEM_CA_PATHS].flat();
+  const path = paths.find((candidate) => disk.statusSync(candidate)?.isFile === true);
   return path === undefined ? [] : [readFile(disk, path)];
 }
 

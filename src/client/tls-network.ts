@@ -3,8 +3,8 @@ import type { Address, ConnectionHandler, Network, Timer } from '../base/platfor
 import { TlsError, type TlsClientSettings, type TlsProblem } from '../base/platform/tls.js';
 import { formatAddress } from './address.js';
 import type { ClientPlatform } from './connection.js';
-import { ExplainingHandler, withConnect } from './explaining-handler.js';
-import { speaks } from './peer-protocol.js';
+import { ExplainingHandler, withConnect } from './close-diagnosis.js';
+import { speaksProtocol } from './tls-detection.js';
 
 /** Advice for each kind of TLS error, phrased for the command line or for the options. */
 export type TlsAdvice = Readonly<Partial<Record<TlsProblem, string>>>;
@@ -14,7 +14,7 @@ interface TlsNetworkOptions {
   readonly settings: TlsClientSettings;
   readonly advice?: TlsAdvice;
   /** Whether to diagnose a slow handshake with one more connection. A Redis server without TLS never responds to a handshake. */
-  readonly examines?: boolean;
+  readonly diagnosesSlowHandshakes?: boolean;
 }
 
 /** Most handshakes take a few milliseconds. */
@@ -26,9 +26,9 @@ export function tlsNetwork(machine: ClientPlatform, options: TlsNetworkOptions):
   const tlsPeers = new Set<string>();
   return withConnect(network, (address, connectOptions, owner) => {
     const name = formatAddress(address);
-    const isExamined = options.examines === true && !tlsPeers.has(name);
-    const handler = new TlsHandler(owner, options, isExamined ? () => tlsPeers.add(name) : null);
-    if (isExamined) handler.examineLater(machine, address);
+    const isDiagnosed = options.diagnosesSlowHandshakes === true && !tlsPeers.has(name);
+    const handler = new TlsHandler(owner, options, isDiagnosed ? () => tlsPeers.add(name) : null);
+    if (isDiagnosed) handler.diagnoseLater(machine, address);
     return handler.connect(network, address, { ...connectOptions, tls: options.settings });
   });
 }
@@ -45,10 +45,10 @@ class TlsHandler extends ExplainingHandler {
     super(owner);
   }
 
-  examineLater(machine: ClientPlatform, address: Address): void {
+  diagnoseLater(machine: ClientPlatform, address: Address): void {
     this.timer = machine.timers.after(LONG_HANDSHAKE_MS, () => {
-      speaks('plain', machine, address, (does) => {
-        if (!does || this.isConnected) return;
+      speaksProtocol('plain', machine, address, (isPlain) => {
+        if (!isPlain || this.isConnected) return;
         this.isPlainPeer = true;
         this.abandon();
       });

@@ -2,7 +2,7 @@
 import { types } from 'node:util';
 import type { TlsClientSettings, TlsProtocol, TlsServerSettings } from '../base/platform/tls.js';
 import type { ClientPlatform } from './connection.js';
-import { readOptions, text, yesOrNo, type OptionReader, type OptionReaders } from './options.js';
+import { readOptions, text, booleanValue, type OptionReader, type OptionReaders } from './options.js';
 import { tlsNetwork, type TlsAdvice } from './tls-network.js';
 
 /** The content of a file in PEM form, not its path. */
@@ -50,8 +50,8 @@ const READERS: OptionReaders<TlsOptions> = {
   key: pem,
   passphrase: text,
   servername: text,
-  verifyName: yesOrNo,
-  rejectUnauthorized: yesOrNo,
+  verifyName: booleanValue,
+  rejectUnauthorized: booleanValue,
   minVersion: {
     expected: 'TLSv1.2 or TLSv1.3',
     read: (given) => (given === 'TLSv1.2' || given === 'TLSv1.3' ? given : undefined),
@@ -115,10 +115,10 @@ function settingsOf(options: TlsOptions): TlsClientSettings {
   if ((cert === undefined) !== (key === undefined)) {
     throw new TypeError('tls: cert and key belong together: give both or none');
   }
-  const authorities = ca === undefined ? [] : isPem(ca) ? [ca] : ca;
+  const caCertificates = ca === undefined ? [] : isPem(ca) ? [ca] : ca;
   return {
     verification: verificationOf(options),
-    ...(authorities.length === 0 ? {} : { authorities: authorities.map(bytesOf) }),
+    ...(caCertificates.length === 0 ? {} : { authorities: caCertificates.map(bytesOf) }),
     ...(cert === undefined || key === undefined
       ? {}
       : {

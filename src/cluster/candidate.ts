@@ -3,7 +3,7 @@
  * in failover/ decide when to request votes and whether the replica has won.
  */
 import type { CandidateFacts, CandidateStep } from '../failover/candidacy.js';
-import { nextQuestionMs } from '../failover/early-suspicion.js';
+import { nextProbeMs } from '../failover/early-suspicion.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { HoldReason } from '../failover/events.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
@@ -13,61 +13,61 @@ import type { ElectionAttempt } from './election-attempt.js';
 import type { Eligibility } from './eligibility.js';
 import { peerAndMaster, peerReference, type FailoverEventPublisher } from './events.js';
 import type { GroupConsent } from './group-consent.js';
-import type { Lineage } from './lineage.js';
+import type { DatasetLineage } from './dataset-lineage.js';
 import type { ManualFailover } from './manual-failover.js';
-import type { MasterFitness } from './master-fitness.js';
+import type { MasterHealth } from './master-health.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
-import type { OwnRole } from './own-role.js';
-import type { SlotOwnership } from './ownership.js';
-import type { Placement } from './placement.js';
-import { greatestConfigEpoch } from './rules/slot-claims.js';
+import type { LocalRole } from './local-role.js';
+import type { SlotOwnership } from './slot-ownership.js';
+import type { ElectionRanking } from './election-ranking.js';
+import { maxConfigEpoch } from './rules/slot-claims.js';
 import { VOTE_SUBJECT } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
 import type { ShardRole } from './shard-elections/shard-role.js';
 
 /** The retry delay after the durable group has refused its consent. A replica with more data can win its election meanwhile. */
-const ASK_GROUP_AGAIN_MS = 500;
+const CONSENT_RETRY_MS = 500;
 /**
  * The time that a candidate gets to win its election once it has the durable group's consent. If a second candidate asked the group
  * meanwhile, the first would become a master that does not lead its group.
  */
-const RIVAL_MS = 400;
+const RIVAL_GRACE_MS = 400;
 
-export interface CandidateParts {
+export interface CandidateDependencies {
   readonly context: NodeContext;
   readonly election: ElectionAttempt;
   readonly manualFailover: ManualFailover;
-  readonly lineage: Lineage;
+  readonly lineage: DatasetLineage;
   readonly messenger: Messenger;
   readonly events: FailoverEventPublisher;
-  readonly role: OwnRole;
+  readonly role: LocalRole;
   readonly shardRole: ShardRole;
   readonly ownership: SlotOwnership;
   readonly group: DurableGroup;
-  readonly fitness: MasterFitness;
+  readonly fitness: MasterHealth;
   readonly consent: GroupConsent;
   readonly eligibility: Eligibility;
-  readonly placement: Placement;
+  readonly placement: ElectionRanking;
 }
 
 export class Candidate {
   private awaitsConsent = false;
 
-  constructor(private readonly parts: CandidateParts) {}
+  constructor(private readonly dependencies: CandidateDependencies) {}
 
   /** Handles the vote request of another replica. */
   handleRival(rival: KnownNode, { currentEpoch }: MessageHeader): void {
-    this.parts.placement.noteRival(rival, currentEpoch);
+    this.dependencies.placement.onRivalRequest(rival, currentEpoch);
   }
 
   /** A vote for this replica. Only masters with slots may vote. */
   handleVote(voter: KnownNode, header: MessageHeader): void {
-    const { context, election, events } = this.parts;
+    const { context, election, events } = this.dependencies;
     const { view } = context;
     const { candidacy } = election;
     if (!voter.isMaster || voter.slots.size === 0) return;
-    if (!candidacy.voted(voter.id, header.currentEpoch)) return;
+    if (!candidacy.onVote(voter.id, header.currentEpoch)) return;
     const { master } = peerAndMaster(view.myself);
     const votedEpoch = candidacy.epoch ?? view.currentEpoch;
     events.publish({ kind: 'vote-received', master, voter: voter.id, candidate: view.myself.id, votedEpoch });
@@ -75,29 +75,29 @@ export class Candidate {
 
   /** Executes all election steps that are due. Returns the next deadline. */
   runDue(nowMs: number): number {
-    const { context, election, manualFailover, placement } = this.parts;
+    const { context, election, manualFailover, placement } = this.dependencies;
     const { master, isMaster } = context.view.myself;
-    if (context.view.electsInShard) return this.runWithoutVotes(master);
-    this.parts.fitness.observe(master);
+    if (context.view.usesShardElections) return this.runWithoutVotes(master);
+    this.dependencies.fitness.observe(master);
     if (isMaster || master === null || !this.isNeeded(master)) {
-      this.rest(isMaster ? null : master);
+      this.stayIdle(isMaster ? null : master);
       return Infinity;
     }
     const isManual = manualFailover.isReady;
-    const obstacle = this.parts.eligibility.obstacle(master, isManual);
-    if (obstacle !== null) {
-      this.publishHold(master, obstacle);
+    const blocker = this.dependencies.eligibility.blocker(master, isManual);
+    if (blocker !== null) {
+      this.publishBlocker(master, blocker);
       return Infinity;
     }
     const isFast = this.isFast(master);
     election.useDelays(isFast ? 'fast' : 'standard');
-    if (isFast) placement.compare(master);
+    if (isFast) placement.requestOffsets(master);
     // The election timeout is meant for collecting votes, so the wait for the durable group's consent does not count against it.
-    if (this.awaitsConsent && election.candidacy.epoch === null) election.candidacy.holdBack(nowMs);
+    if (this.awaitsConsent && election.candidacy.epoch === null) election.candidacy.deferUntil(nowMs);
     this.awaitsConsent = false;
     for (;;) {
-      const step = election.candidacy.step(nowMs, this.facts(master, isManual, isFast));
-      const untilMs = this.take(step, master, isManual);
+      const step = election.candidacy.step(nowMs, this.electionFacts(master, isManual, isFast));
+      const untilMs = this.executeStep(step, master, isManual);
       if (untilMs !== null) return untilMs;
     }
   }
@@ -107,16 +107,20 @@ export class Candidate {
    * consent but no votes.
    */
   private runWithoutVotes(master: KnownNode | null): number {
-    const { manualFailover, consent } = this.parts;
+    const { manualFailover, consent } = this.dependencies;
     if (master === null || !manualFailover.isReady) {
       consent.reset();
-      this.rest(null);
+      this.stayIdle(null);
       return Infinity;
     }
-    const answer = manualFailover.acceptsLoss ? 'given' : consent.get('ordered');
-    if (answer === 'given') this.takeOver(manualFailover.acceptsLoss);
-    else if (answer === 'refused') {
-      this.publishHold(master, { cause: 'own-candidacy', why: 'not-safe', refusal: consent.refusal ?? '' });
+    const consentState = manualFailover.acceptsLoss ? 'given' : consent.get('ordered');
+    if (consentState === 'given') this.takeOver(manualFailover.acceptsLoss);
+    else if (consentState === 'refused') {
+      this.publishBlocker(master, {
+        cause: 'own-candidacy',
+        why: 'not-safe',
+        refusal: consent.refusal ?? '',
+      });
       manualFailover.refuse();
       consent.reset();
     }
@@ -124,23 +128,23 @@ export class Candidate {
   }
 
   /** Resets the election state while no election is needed. */
-  private rest(master: KnownNode | null): void {
-    const { context, election, manualFailover, group, placement } = this.parts;
+  private stayIdle(master: KnownNode | null): void {
+    const { context, election, manualFailover, group, placement } = this.dependencies;
     const isFast = context.values['cluster-election-delay'] === 'fast';
     this.awaitsConsent = false;
     // Discard the attempt: a master that acknowledges writes again has obtained its group's consent after this replica did.
     if (group.isEnabled || isFast) election.candidacy.reset();
     if (!manualFailover.isRefused) election.clearReason();
-    if (isFast && master?.health === 'suspected') placement.compare(master);
+    if (isFast && master?.health === 'suspected') placement.requestOffsets(master);
     else placement.forget();
   }
 
-  private facts(master: KnownNode, isManual: boolean, isFast: boolean): CandidateFacts {
-    const { context, placement } = this.parts;
+  private electionFacts(master: KnownNode, isManual: boolean, isFast: boolean): CandidateFacts {
+    const { context, placement } = this.dependencies;
     const { view, nodeTimeoutMs } = context;
-    const standing = isFast
-      ? placement.standing(master)
-      : { rank: isManual ? 0 : placement.rank(master), isRankCertain: false, queue: 0 };
+    const ranking = isFast
+      ? placement.exactRank(master)
+      : { rank: isManual ? 0 : placement.rank(master), isRankCertain: false, queuePosition: 0 };
     return {
       nodeTimeoutMs,
       votesNeeded: majorityOf(view.size),
@@ -148,18 +152,18 @@ export class Candidate {
       currentEpoch: view.currentEpoch,
       rivalEpoch: placement.rivalEpoch,
       betterRivalEpoch: placement.betterRivalEpoch,
-      wonEpoch: greatestConfigEpoch(view),
-      ...standing,
+      wonEpoch: maxConfigEpoch(view),
+      ...ranking,
     };
   }
 
   private isNeeded(master: KnownNode): boolean {
-    return this.parts.fitness.hasFailed(master) || this.isForced(master);
+    return this.dependencies.fitness.hasFailed(master) || this.isForced(master);
   }
 
   /** Whether the masters are asked to vote although this replica's master is not marked as FAIL. */
   private isForced(master: KnownNode): boolean {
-    return this.parts.manualFailover.isReady || this.parts.fitness.isUnable(master);
+    return this.dependencies.manualFailover.isReady || this.dependencies.fitness.isUnableToServe(master);
   }
 
   /**
@@ -167,15 +171,15 @@ export class Candidate {
    * data, so that better replicas have time to announce themselves.
    */
   private isFast(master: KnownNode): boolean {
-    const { context, lineage, fitness } = this.parts;
-    if (context.values['cluster-election-delay'] !== 'fast' || this.parts.manualFailover.isReady)
+    const { context, lineage, fitness } = this.dependencies;
+    if (context.values['cluster-election-delay'] !== 'fast' || this.dependencies.manualFailover.isReady)
       return false;
-    return (fitness.hasFailed(master) || fitness.isOutOfReach) && lineage.offset > 0;
+    return (fitness.hasFailed(master) || fitness.isUnreachable) && lineage.offset > 0;
   }
 
   /** Executes one election step. Returns the next deadline, or null if another step is due now. */
-  private take(step: CandidateStep, master: KnownNode, isManual: boolean): number | null {
-    const { context, messenger, lineage, events } = this.parts;
+  private executeStep(step: CandidateStep, master: KnownNode, isManual: boolean): number | null {
+    const { context, messenger, lineage, events } = this.dependencies;
     const { log } = context;
     switch (step.kind) {
       case 'wait':
@@ -188,19 +192,19 @@ export class Candidate {
         );
         events.publish({ kind: 'delayed', master: peerReference(master), forMs: step.delayMs });
         messenger.broadcastPongToReplicas();
-        this.parts.consent.reset();
+        this.dependencies.consent.reset();
         // Request consent early only if that disturbs neither a master that is still asking its group, nor a known replica with more data.
         // Otherwise wait for the end of the delay.
-        if (!isManual && !this.parts.fitness.isUnable(master) && !this.isFast(master))
-          this.parts.consent.ask('master-failed');
+        if (!isManual && !this.dependencies.fitness.isUnableToServe(master) && !this.isFast(master))
+          this.dependencies.consent.request('master-failed');
         return null;
       case 'postponed':
         log.notice(`Replica rank updated to #${step.rank}, added ${step.addedMs} milliseconds of delay.`);
         return null;
       case 'ask':
-        return this.ask(master, isManual, null);
+        return this.seekVotes(master, isManual, null);
       case 'repeat':
-        return this.ask(master, isManual, step.epoch);
+        return this.seekVotes(master, isManual, step.epoch);
       case 'won':
         this.win(step, master);
         return Infinity;
@@ -208,14 +212,14 @@ export class Candidate {
   }
 
   private wait({ why }: CandidateStep & { kind: 'wait' }, master: KnownNode): void {
-    const { context, election } = this.parts;
+    const { context, election } = this.dependencies;
     switch (why) {
       case 'delay':
         // Every election starts with a delay, which has already been logged.
-        if (this.parts.consent.refusal === null) election.setReason({ cause: 'own-candidacy', why });
+        if (this.dependencies.consent.refusal === null) election.setReason({ cause: 'own-candidacy', why });
         return;
       case 'expired':
-        this.publishHold(master, { cause: 'own-candidacy', why });
+        this.publishBlocker(master, { cause: 'own-candidacy', why });
         return;
       case 'votes': {
         const votes = election.candidacy.voters.size;
@@ -228,17 +232,17 @@ export class Candidate {
    * Requests votes if the durable group consents. Returns the next deadline, or null if another step is due now.
    * @param openEpoch the epoch of an earlier request to repeat; null starts a new epoch
    */
-  private ask(master: KnownNode, isManual: boolean, openEpoch: Epoch | null): number | null {
-    const { context, election, manualFailover, consent, group } = this.parts;
-    if (!isManual && group.promisedOtherForMs < RIVAL_MS) {
-      const againMs = context.nowMs + Math.ceil(RIVAL_MS - group.promisedOtherForMs);
-      election.candidacy.holdBack(againMs);
-      return againMs;
+  private seekVotes(master: KnownNode, isManual: boolean, openEpoch: Epoch | null): number | null {
+    const { context, election, manualFailover, consent, group } = this.dependencies;
+    if (!isManual && group.promisedOtherForMs < RIVAL_GRACE_MS) {
+      const retryAtMs = context.nowMs + Math.ceil(RIVAL_GRACE_MS - group.promisedOtherForMs);
+      election.candidacy.deferUntil(retryAtMs);
+      return retryAtMs;
     }
     switch (
       manualFailover.acceptsLoss
         ? 'given'
-        : consent.get(isManual ? 'ordered' : this.parts.fitness.campaignCause(master))
+        : consent.get(isManual ? 'ordered' : this.dependencies.fitness.campaignCause(master))
     ) {
       case 'given':
         if (!manualFailover.isTakeover) return this.requestVotes(master, openEpoch) ? null : Infinity;
@@ -248,31 +252,35 @@ export class Candidate {
         this.awaitsConsent = true;
         return Infinity;
       case 'refused': {
-        this.publishHold(master, { cause: 'own-candidacy', why: 'not-safe', refusal: consent.refusal ?? '' });
+        this.publishBlocker(master, {
+          cause: 'own-candidacy',
+          why: 'not-safe',
+          refusal: consent.refusal ?? '',
+        });
         if (isManual) {
           manualFailover.refuse();
           return Infinity;
         }
-        const againMs = this.nextQuestionToGroupMs();
+        const retryAtMs = this.nextConsentRequestMs();
         consent.expire();
-        election.candidacy.holdBack(againMs);
-        return againMs;
+        election.candidacy.deferUntil(retryAtMs);
+        return retryAtMs;
       }
     }
   }
 
   /** Retry soon if the master's machine is silent, because the other members may notice that slightly later than this one. */
-  private nextQuestionToGroupMs(): number {
+  private nextConsentRequestMs(): number {
     const {
       context: { nowMs },
       group: { silence },
-    } = this.parts;
-    const soonMs = silence.isMachineSilent ? nextQuestionMs(silence.machineSilentAtMs, nowMs) : Infinity;
-    return Math.min(Math.ceil(soonMs), nowMs + ASK_GROUP_AGAIN_MS);
+    } = this.dependencies;
+    const soonMs = silence.isMachineSilent ? nextProbeMs(silence.machineSilentAtMs, nowMs) : Infinity;
+    return Math.min(Math.ceil(soonMs), nowMs + CONSENT_RETRY_MS);
   }
 
   private requestVotes(master: KnownNode, openEpoch: Epoch | null): boolean {
-    const { context, election, messenger, events } = this.parts;
+    const { context, election, messenger, events } = this.dependencies;
     const { view, store, log, nowMs } = context;
     const { candidacy } = election;
     // Some voters may not have received the FAIL message yet. Resending it on the same connection makes it arrive before the vote request.
@@ -282,40 +290,40 @@ export class Candidate {
     if (isFast && !isForced && nowMs - master.failedAtMs < context.nodeTimeoutMs)
       messenger.broadcastFail(master);
     if (openEpoch !== null) {
-      candidacy.asked(openEpoch, nowMs);
+      candidacy.onVotesRequested(openEpoch, nowMs);
       messenger.requestVotes(isForced, candidacy.voters);
       return true;
     }
     // The replica spends its own vote for this epoch, although replicas cannot vote. Otherwise it could vote in the same epoch after its
     // promotion, and a rival would get two votes from this shard: this node's and its former master's.
-    const epoch = view.ledger.stand(VOTE_SUBJECT, view.myself.id);
+    const epoch = view.ledger.startCandidacy(VOTE_SUBJECT, view.myself.id);
     if (epoch === null) {
-      this.publishHold(master, { cause: 'epochs-exhausted' });
+      this.publishBlocker(master, { cause: 'epochs-exhausted' });
       return false;
     }
-    candidacy.asked(epoch, nowMs);
+    candidacy.onVotesRequested(epoch, nowMs);
     log.notice(`Starting a failover election for epoch ${epoch}.`);
     // The request may be sent before the epoch is on disk. After a crash this node is a replica, which has no vote, and the masters that
     // voted for it vote for nobody else in this epoch.
     if (isFast) messenger.requestVotes(isForced);
-    store.saveBinding();
+    store.saveBeforeSending();
     if (!isFast) messenger.requestVotes(isForced);
     const others = [...master.replicas].filter((replica) => replica !== view.myself);
     const offsets = others.map(({ id, replicationOffset }) => `; ${id} has ${replicationOffset}`);
-    const reasons = `its offset is ${this.parts.lineage.offset}${offsets.join('')}`;
+    const reasons = `its offset is ${this.dependencies.lineage.offset}${offsets.join('')}`;
     events.publish({ kind: 'attempt-started', master: peerReference(master), reasons });
     return true;
   }
 
   private win(step: CandidateStep & { kind: 'won' }, master: KnownNode): void {
-    const { context, election, manualFailover, fitness, events } = this.parts;
+    const { context, election, manualFailover, fitness, events } = this.dependencies;
     const { view, log } = context;
     events.publish({
       kind: 'elected',
       master: peerReference(master),
       electedEpoch: step.epoch,
       forced: manualFailover.isReady,
-      ...(fitness.isUnable(master) && { masterIsUnable: true }),
+      ...(fitness.isUnableToServe(master) && { masterIsUnable: true }),
     });
     if (view.myself.configEpoch < step.epoch) {
       view.myself.configEpoch = step.epoch;
@@ -327,24 +335,24 @@ export class Candidate {
 
   /** Takes over from the master without an election. */
   takeOver(acceptsLoss = false): void {
-    const { context, ownership, election } = this.parts;
-    if (!context.view.electsInShard) ownership.bumpEpoch();
+    const { context, ownership, election } = this.dependencies;
+    if (!context.view.usesShardElections) ownership.bumpEpoch();
     election.reset();
     this.replaceMaster(acceptsLoss);
   }
 
   private replaceMaster(acceptsLoss: boolean): void {
-    const { role, group, context } = this.parts;
+    const { role, group, context } = this.dependencies;
     if (acceptsLoss && group.isEnabled) {
       context.log.warning('This node takes over although acknowledged writes may be lost (user request).');
       group.acceptLoss();
     }
-    if (context.view.electsInShard) this.parts.shardRole.promote(acceptsLoss);
+    if (context.view.usesShardElections) this.dependencies.shardRole.promote(acceptsLoss);
     else role.replaceMaster();
   }
 
-  private publishHold(master: KnownNode, reason: HoldReason): void {
-    const { election, events } = this.parts;
+  private publishBlocker(master: KnownNode, reason: HoldReason): void {
+    const { election, events } = this.dependencies;
     if (!election.setPublishedReason(reason)) return;
     events.publish({ kind: 'held-back', master: peerReference(master), reason });
   }

@@ -2,11 +2,11 @@
  * The interface through which CLUSTER's subcommands act on the node. The subcommands validate their arguments first. The node saves each
  * change before it notifies another node or replies to the client.
  */
-import type { Payload } from '../base/resp/payload.js';
+import type { Payload } from '../base/resp/pubsub-payload.js';
 import type { Epoch } from '../failover/epoch.js';
-import type { FailoverHistory } from '../failover/history.js';
-import type { GroupConfirmation } from './group-confirmation.js';
-import type { MoveRecords } from './move-records.js';
+import type { FailoverHistory } from '../failover/failover-history.js';
+import type { CommitWaiter } from './commit-waiter.js';
+import type { SlotMoveRecords } from './slot-move-records.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
 import type { KnownNode } from './view/node.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
@@ -70,13 +70,13 @@ export interface ClusterActions {
   /** Ends the migration or the import of a slot. Its owner stays. */
   setStable(slot: Slot): void;
   /** Notifies the replicas that this master is about to become the owner of a slot that it imports. */
-  announceTaking(slot: Slot): void;
+  announceSlotAcquisition(slot: Slot): void;
   /** CLUSTER SETSLOT NODE. It can raise this node's epoch, or make the node a replica. */
   setSlotOwner(slot: Slot, owner: KnownNode): void;
 
-  readonly records: MoveRecords;
+  readonly records: SlotMoveRecords;
   readonly openSlots: OpenSlots;
-  readonly confirmation: GroupConfirmation;
+  readonly confirmation: CommitWaiter;
   readonly disputes: SlotDisputes;
   /** Atomic slot migration: moves entire slots with their keys. */
   readonly slotMigrations: SlotMigrations;

@@ -13,14 +13,14 @@ import { BeforeRepliesRank } from '../engine/server/before-replies.js';
 import type { Server } from '../engine/server/server.js';
 import { Bus, type BusHandler } from './bus/bus.js';
 import type { BusLink } from './bus/link.js';
-import { BusListeners } from './bus/listening.js';
+import { BusListeners } from './bus/bus-listeners.js';
 import type { ClusterActions } from './cluster-actions.js';
 import type { FailoverEventPublisher } from './events.js';
-import type { Lineage } from './lineage.js';
+import type { DatasetLineage } from './dataset-lineage.js';
 import { NodeContext } from './node-context.js';
-import { createNodeParts, type NodeParts } from './node-parts.js';
+import { createNodeComponents, type NodeComponents } from './node-components.js';
 import { formatNodesFile } from './nodes-file/codec.js';
-import { ANNOUNCED, type OpenedNodes } from './nodes-file/opening.js';
+import { ANNOUNCE_DIRECTIVES, type OpenedNodesFile } from './nodes-file/open-nodes-file.js';
 import { NodesLock } from './nodes-file/lock.js';
 import { NodesStore } from './nodes-file/store.js';
 import { ReplicaMigration } from './replica-migration.js';
@@ -31,15 +31,15 @@ import type { ClusterView } from './view/cluster-view.js';
 import type { SlotSet } from './view/slots.js';
 import { WorkScheduler } from './work-scheduler.js';
 
-export interface ClusterParts {
+export interface ClusterDependencies {
   readonly server: Server;
   readonly replication: Replication;
   readonly persistence: Persistence;
-  readonly nodes: OpenedNodes;
+  readonly nodes: OpenedNodesFile;
 }
 
 /** Directives whose change can make a deadline earlier. */
-const RULES: readonly DirectiveName[] = [
+const SCHEDULING_DIRECTIVES: readonly DirectiveName[] = [
   'cluster-node-timeout',
   'cluster-ping-interval',
   'cluster-forget-timeout',
@@ -64,12 +64,12 @@ export class Cluster implements BusHandler {
   private readonly scheduler: WorkScheduler;
   private readonly listeners: BusListeners;
   private readonly lock: NodesLock;
-  private readonly parts: NodeParts;
+  private readonly components: NodeComponents;
   private readonly migration: ReplicaMigration;
   private readonly busPort: number;
   private hasLock = false;
 
-  constructor({ server, replication, persistence, nodes }: ClusterParts) {
+  constructor({ server, replication, persistence, nodes }: ClusterDependencies) {
     const { platform, log, config } = server;
     const { timers, disk } = platform;
     const { view, path, isNew } = nodes;
@@ -108,71 +108,79 @@ export class Cluster implements BusHandler {
     this.listeners = new BusListeners(platform.network, config, log, server.tls.forNodes);
     this.lock = new NodesLock(platform.network, path, log);
     const { bus, scheduler } = this;
-    this.parts = createNodeParts({ server, replication, persistence, context, bus, scheduler, isNew });
-    this.migration = new ReplicaMigration(context, this.parts, replication);
+    this.components = createNodeComponents({
+      server,
+      replication,
+      persistence,
+      context,
+      bus,
+      scheduler,
+      isNew,
+    });
+    this.migration = new ReplicaMigration(context, this.components, replication);
     this.register();
   }
 
   /** The interface for the CLUSTER commands. */
   get actions(): ClusterActions {
-    return this.parts.actions;
+    return this.components.actions;
   }
 
   get forcedSlots(): ForcedSlots {
-    return this.parts.forcedSlots;
+    return this.components.forcedSlots;
   }
 
   /** The shard's slots according to this replica's replicated data; null on a master, and without shard elections. */
   get replicatedSlots(): SlotSet | null {
-    return this.view.myself.isMaster ? null : this.parts.committedSlots.slots;
+    return this.view.myself.isMaster ? null : this.components.committedSlots.slots;
   }
 
   get events(): FailoverEventPublisher {
-    return this.parts.events;
+    return this.components.events;
   }
 
   /** Called when this node has become a replica or a master. */
   roleChanged(): void {
-    this.parts.shardRole.roleChanged();
-    this.parts.confirmation.roleChanged();
-    this.parts.disputes.clear();
-    this.parts.slotMigrations.roleChanged();
+    this.components.shardRole.roleChanged();
+    this.components.confirmation.roleChanged();
+    this.components.disputes.clear();
+    this.components.slotMigrations.roleChanged();
   }
 
-  get lineage(): Lineage {
-    return this.parts.lineage;
+  get lineage(): DatasetLineage {
+    return this.components.lineage;
   }
 
   private register(): void {
     const { server, scheduler } = this;
     server.beforeReplies.add(BeforeRepliesRank.ManualFailover, () => {
-      if (this.parts.manualFailover.checkOffset()) scheduler.wake();
-      this.parts.confirmation.check();
-      this.parts.slotMigrations.check();
+      if (this.components.manualFailover.checkOffset()) scheduler.wake();
+      this.components.confirmation.check();
+      this.components.slotMigrations.check();
     });
     server.clusterUsage = () => this.connectionUsage();
     this.replication.clusterNode = {
       id: () => this.view.myself.id,
-      judgeMaster: (id) => this.parts.role.judgeMaster(id),
+      identifyMaster: (id) => this.components.role.identifyMaster(id),
       masterId: () => this.view.myself.master?.id ?? '',
       hasOtherShardData: () => this.view.datasetShardId !== null,
-      failoverOutlook: () => {
+      failoverProspect: () => {
         const { master, neverFailsOver } = this.view.myself;
         return neverFailsOver || master === null || master.slots.size === 0 ? 'impossible' : 'possible';
       },
-      follow: (leader) => this.parts.shardRole.followAddress(leader),
-      promote: () => this.parts.shardRole.promote(),
+      follow: (leader) => this.components.shardRole.followAddress(leader),
+      promote: () => this.components.shardRole.promote(),
     };
-    this.replication.handOverWay = this.parts.handOver;
+    this.replication.switchoverStrategy = this.components.switchover;
     server.shutdown.addParticipant(slotOwnerAtShutdown(this.view, server.log));
     // nodes.conf must not be written before its lock is held. `start` writes it after taking the lock.
-    server.config.follow(ANNOUNCED, () => {
+    server.config.follow(ANNOUNCE_DIRECTIVES, () => {
       if (this.hasLock) this.store.save();
     });
     server.config.follow(['cluster-bus-secrets', 'cluster-bus-secrets-optional'], () =>
       this.bus.onSecretsChanged(),
     );
-    server.config.follow([...ANNOUNCED, ...RULES], () => scheduler.wake());
+    server.config.follow([...ANNOUNCE_DIRECTIVES, ...SCHEDULING_DIRECTIVES], () => scheduler.wake());
   }
 
   private connectionUsage(): { readonly connections: number; readonly memoryBytes: number } {
@@ -185,77 +193,77 @@ export class Cluster implements BusHandler {
    * Joins the cluster, after the dataset has been loaded.
    * @param done receives null, or the error to log if the node cannot start
    */
-  start(done: (problem: string | null) => void): void {
-    this.lock.take((problem) => {
-      this.hasLock = problem === null;
+  start(done: (error: string | null) => void): void {
+    this.lock.acquire((error) => {
+      this.hasLock = error === null;
       // Write nodes.conf now, because otherwise a node that cannot write it would start and then exit at the first change.
-      const refusal = problem === null ? this.store.saveNow() : null;
+      const refusal = error === null ? this.store.saveNow() : null;
       if (refusal !== null) done(`Fatal: can't update cluster config file. (${refusal})`);
-      else if (problem !== null) done(problem);
+      else if (error !== null) done(error);
       else this.join(done);
     });
   }
 
-  private join(done: (problem: string | null) => void): void {
+  private join(done: (error: string | null) => void): void {
     const accept = (connection: Connection): void => this.bus.accept(connection);
-    this.listeners.start(this.busPort, accept, (problem) => {
-      if (problem === null) {
-        this.parts.standstill.update();
-        this.parts.committedSlots.start();
-        this.parts.shardRole.start();
-        this.parts.recalledSlots.start();
-        this.parts.slotMigrations.start();
+    this.listeners.start(this.busPort, accept, (error) => {
+      if (error === null) {
+        this.components.stallGuard.update();
+        this.components.committedSlots.start();
+        this.components.shardRole.start();
+        this.components.slotRecovery.start();
+        this.components.slotMigrations.start();
         for (const node of this.view.nodes) if (node !== this.view.myself) this.bus.connect(node);
         this.scheduler.start();
       }
-      done(problem);
+      done(error);
     });
   }
 
   /** Leaves the bus. Messages that are waiting for a write of nodes.conf are dropped. */
   close(): void {
     this.scheduler.close();
-    this.parts.standstill.close();
+    this.components.stallGuard.close();
     this.listeners.close();
     this.bus.close();
-    this.parts.deadMasters.close();
-    this.parts.openSlots.close();
-    this.parts.disputes.clear();
+    this.components.deadMasters.close();
+    this.components.openSlots.close();
+    this.components.disputes.clear();
     this.store.close();
     this.lock.release();
   }
 
   onConnected(link: BusLink): void {
-    if (link.node !== null && this.parts.search.isNeedless(link)) this.bus.drop(link.node);
+    if (link.node !== null && this.components.rediscovery.isRedundantProbe(link)) this.bus.drop(link.node);
     else if (link.node !== null) {
-      this.parts.deadMasters.evidenceOf(link.node).accepted();
-      this.parts.messenger.sendFirstMessage(link, link.node);
+      this.components.deadMasters.evidenceOf(link.node).onAccepted();
+      this.components.messenger.sendFirstMessage(link, link.node);
     }
     this.scheduler.wake();
   }
 
   onMessage(link: BusLink, bytes: Buffer): void {
     this.server.beginTurn();
-    this.parts.receiver.receive(link, bytes);
+    this.components.receiver.receive(link, bytes);
     this.scheduler.wake();
   }
 
-  onGarbage(link: BusLink): void {
-    this.parts.receiver.receiveGarbage(link);
+  onProtocolError(link: BusLink): void {
+    this.components.receiver.logProtocolError(link);
   }
 
   onLinkBroken(node: KnownNode, error: Error | null): void {
-    this.parts.detector.linkBroken(node, error);
+    this.components.detector.linkBroken(node, error);
     this.scheduler.wake();
   }
 
   quickRetryMs(node: KnownNode): number | null {
-    return this.parts.deadMasters.quickRetryMs(node);
+    return this.components.deadMasters.quickRetryMs(node);
   }
 
   mayRetrySlowly({ membership, shardId, health }: KnownNode): boolean {
     return (
-      this.view.electsInShard &&
+      this.view.usesShardElections &&
       membership === 'member' &&
       (shardId !== this.view.myself.shardId || health !== 'alive')
     );
@@ -265,25 +273,33 @@ export class Cluster implements BusHandler {
   private runDue(): number {
     this.server.beginTurn();
     const { nowMs } = this.context;
-    const { detector, membership, lostNodes, manualFailover, state, standstill, candidate, handOver } =
-      this.parts;
+    const {
+      detector,
+      membership,
+      failedNodeReaper,
+      manualFailover,
+      state,
+      stallGuard,
+      candidate,
+      switchover,
+    } = this.components;
     const detectorMs = detector.runDue(nowMs);
     const membershipMs = Math.min(
       membership.runDue(nowMs),
-      lostNodes.runDue(nowMs),
-      this.parts.search.runDue(nowMs),
+      failedNodeReaper.runDue(nowMs),
+      this.components.rediscovery.runDue(nowMs),
     );
     const manualFailoverMs = manualFailover.runDue(nowMs);
-    const disputesMs = this.parts.disputes.runDue(nowMs);
-    this.parts.shardRole.runDue();
-    const openSlotsMs = this.parts.openSlots.runDue(nowMs);
+    const disputesMs = this.components.disputes.runDue(nowMs);
+    this.components.shardRole.runDue();
+    const openSlotsMs = this.components.openSlots.runDue(nowMs);
     const stateMs = state.update();
-    standstill.update();
-    standstill.settleReplies();
+    stallGuard.update();
+    stallGuard.settleReplies();
     const candidateMs = candidate.runDue(nowMs);
-    const handOverMs = handOver.runDue(nowMs);
+    const switchoverMs = switchover.runDue(nowMs);
     const migrationMs = this.migration.run(nowMs);
-    const broadcastMs = this.parts.messenger.runDue(nowMs);
+    const broadcastMs = this.components.messenger.runDue(nowMs);
     // This code already runs at the end of a turn, so without an explicit flush the bus would write one turn later.
     this.bus.flush();
     this.server.scheduleTurnEnd();
@@ -295,7 +311,7 @@ export class Cluster implements BusHandler {
       openSlotsMs,
       stateMs,
       candidateMs,
-      handOverMs,
+      switchoverMs,
       migrationMs,
       broadcastMs,
     );

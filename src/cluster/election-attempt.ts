@@ -10,7 +10,7 @@ export class ElectionAttempt {
   private readonly standard: StandardCandidacy;
   private readonly fast: FastCandidacy;
   private current: Candidacy;
-  private hold: HoldReason | null = null;
+  private blocker: HoldReason | null = null;
   private publishedKind: string | null = null;
 
   constructor(random: Randomness) {
@@ -34,7 +34,7 @@ export class ElectionAttempt {
 
   /** Why this replica is not failing over, for CLUSTER INFO; null if nothing blocks it. */
   get reason(): string | null {
-    return this.hold === null ? null : describeHold(this.hold);
+    return this.blocker === null ? null : describeHold(this.blocker);
   }
 
   /** Forgets the attempt with its votes. */
@@ -45,12 +45,12 @@ export class ElectionAttempt {
 
   /** Called when no election is needed, because the master has not failed or this node is a master. */
   clearReason(): void {
-    this.hold = null;
+    this.blocker = null;
     this.publishedKind = null;
   }
 
   setReason(reason: HoldReason): void {
-    this.hold = reason;
+    this.blocker = reason;
   }
 
   /**
@@ -58,7 +58,7 @@ export class ElectionAttempt {
    * because the numbers in a reason change constantly.
    */
   setPublishedReason(reason: HoldReason): boolean {
-    this.hold = reason;
+    this.blocker = reason;
     const kind = reason.cause === 'own-candidacy' ? reason.why : reason.cause;
     if (kind === this.publishedKind) return false;
     this.publishedKind = kind;

@@ -2,8 +2,8 @@
 import type { HoldReason } from '../failover/events.js';
 import type { ReplicaRefusal } from '../failover/replica-ranking.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
-import type { LastCopyGuard } from '../replication/last-copy/last-copy-guard.js';
-import type { Lineage } from './lineage.js';
+import type { DataLossGuard } from '../replication/data-loss-guard/data-loss-guard.js';
+import type { DatasetLineage } from './dataset-lineage.js';
 import type { NodeContext } from './node-context.js';
 import { lacksVoters } from './rules/serving-state.js';
 import type { KnownNode } from './view/node.js';
@@ -11,15 +11,15 @@ import type { KnownNode } from './view/node.js';
 export class Eligibility {
   constructor(
     private readonly context: NodeContext,
-    private readonly lineage: Lineage,
+    private readonly lineage: DatasetLineage,
     private readonly group: DurableGroup,
-    private readonly guard: Pick<LastCopyGuard, 'isRefusing' | 'isOn'>,
+    private readonly guard: Pick<DataLossGuard, 'isRefusing' | 'isOn'>,
     /** Whether the shard holds keys of slots that it is about to own. */
     private readonly isImporting: () => boolean,
   ) {}
 
   /** Why this replica may not run for election; null if it may. A manual failover ignores the settings and the age of the data. */
-  obstacle(master: KnownNode, isManual: boolean): HoldReason | null {
+  blocker(master: KnownNode, isManual: boolean): HoldReason | null {
     if (master.slots.size === 0 && !this.isImporting())
       return { cause: 'own-candidacy', why: 'master-without-slots' };
     if (isManual) return null;

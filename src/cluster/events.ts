@@ -10,13 +10,13 @@ import {
   type FailoverOccurrence,
   type HoldReason,
 } from '../failover/events.js';
-import { FailoverHistory } from '../failover/history.js';
+import { FailoverHistory } from '../failover/failover-history.js';
 import { toNodeId, type PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
 import type { LineLevel } from '../base/log/levels.js';
 import type { Logger } from '../base/log/logger.js';
 import type { Clock } from '../base/platform/platform.js';
-import { FAILOVER_CHANNEL } from '../base/resp/observers.js';
+import { FAILOVER_CHANNEL } from '../base/resp/well-known-names.js';
 import { Origin, type PubSub } from '../engine/server/pubsub.js';
 import { sentinelMessages } from './sentinel-messages.js';
 import type { ClusterView } from './view/cluster-view.js';
@@ -77,7 +77,7 @@ export class FailoverEventPublisher extends EventEmitter<ClusterEvents> {
   }
 
   /** Publishes `+odown` for a failure that another node has reported. That node has already published the failover event. */
-  publishReport(failed: KnownNode, reporter: KnownNode): void {
+  publishReportedFailure(failed: KnownNode, reporter: KnownNode): void {
     if (!failed.isMaster) return;
     const { shardId, host, port } = failed;
     this.pubsub.publish('+odown', `master ${shardId} ${host} ${port} #reported by ${reporter.id}`);

@@ -5,22 +5,22 @@
  * The first request is sent during the election delay, and makes the group stop acknowledging the old master. Another candidate may ask the
  * group later, so the response must be fresh when votes are requested.
  */
-import type { CampaignCause } from '../failover/durable/steps.js';
+import type { CampaignCause } from '../failover/durable/machine-types.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { NodeContext } from './node-context.js';
 import type { WorkScheduler } from './work-scheduler.js';
 
 /** A response older than this is requested again. */
-const VALID_MS = 100;
+const RESPONSE_TTL_MS = 100;
 
 export type Consent = 'given' | 'refused' | 'awaited';
 
 export class GroupConsent {
   /** Why the group refused this replica in its latest response; null if it consented or has not responded. */
   refusal: string | null = null;
-  private answeredAtMs = -Infinity;
+  private respondedAtMs = -Infinity;
   /** A token for the request in flight; null if there is none. */
-  private question: object | null = null;
+  private pendingRequest: object | null = null;
 
   constructor(
     private readonly context: NodeContext,
@@ -29,15 +29,15 @@ export class GroupConsent {
   ) {}
 
   /** Requests the group's consent, and wakes the scheduler when the response arrives. */
-  ask(cause: CampaignCause): void {
+  request(cause: CampaignCause): void {
     if (!this.group.isEnabled) return;
-    const question = {};
-    this.question = question;
+    const pendingRequest = {};
+    this.pendingRequest = pendingRequest;
     this.group.campaign(cause, (refusal) => {
-      if (this.question !== question) return;
-      this.question = null;
+      if (this.pendingRequest !== pendingRequest) return;
+      this.pendingRequest = null;
       this.refusal = refusal;
-      this.answeredAtMs = this.context.nowMs;
+      this.respondedAtMs = this.context.nowMs;
       this.scheduler.wake();
     });
   }
@@ -45,24 +45,24 @@ export class GroupConsent {
   /** Returns the current state of the consent, and sends a request if there is no fresh response. */
   get(cause: CampaignCause): Consent {
     if (!this.group.isEnabled) return 'given';
-    if (this.question === null && !this.isNew) this.ask(cause);
-    if (this.question !== null) return 'awaited';
+    if (this.pendingRequest === null && !this.isFresh) this.request(cause);
+    if (this.pendingRequest !== null) return 'awaited';
     return this.refusal === null ? 'given' : 'refused';
   }
 
   /** Makes the next {@link get} send a new request. */
   expire(): void {
-    this.answeredAtMs = -Infinity;
+    this.respondedAtMs = -Infinity;
   }
 
   /** Discards the response and any request in flight. */
   reset(): void {
     this.refusal = null;
-    this.question = null;
-    this.answeredAtMs = -Infinity;
+    this.pendingRequest = null;
+    this.respondedAtMs = -Infinity;
   }
 
-  private get isNew(): boolean {
-    return this.context.nowMs - this.answeredAtMs <= VALID_MS;
+  private get isFresh(): boolean {
+    return this.context.nowMs - this.respondedAtMs <= RESPONSE_TTL_MS;
   }
 }

@@ -12,7 +12,7 @@ import type { MessageHeader } from './bus/message.js';
 import type { ManualFailoverKind } from './cluster-actions.js';
 import type { ElectionAttempt } from './election-attempt.js';
 import { describeNode } from './events.js';
-import type { Lineage } from './lineage.js';
+import type { DatasetLineage } from './dataset-lineage.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
 import { MANUAL_FAILOVER_MS } from './rules/voting.js';
@@ -42,10 +42,10 @@ type State =
 
 const NONE: State = { kind: 'none' };
 
-export interface ManualFailoverParts {
+export interface ManualFailoverDependencies {
   readonly context: NodeContext;
   readonly messenger: Messenger;
-  readonly lineage: Lineage;
+  readonly lineage: DatasetLineage;
   readonly replication: Replication;
   readonly pause: Pause;
   readonly election: ElectionAttempt;
@@ -57,7 +57,7 @@ export class ManualFailover {
   isBlocked: () => boolean = () => false;
   private state: State = NONE;
 
-  constructor(private readonly parts: ManualFailoverParts) {}
+  constructor(private readonly dependencies: ManualFailoverDependencies) {}
 
   /** On the replica: the election may begin. */
   get isReady(): boolean {
@@ -86,7 +86,7 @@ export class ManualFailover {
 
   /** Starts a manual failover on the replica, and discards the votes of earlier elections. */
   begin(kind: ManualFailoverKind, acceptsLoss = false): void {
-    const { context, messenger, election } = this.parts;
+    const { context, messenger, election } = this.dependencies;
     const { nowMs, view, log } = context;
     this.reset();
     election.reset();
@@ -106,9 +106,9 @@ export class ManualFailover {
     if (view.myself.master !== null) messenger.startManualFailover(view.myself.master);
   }
 
-  /** Handles MFSTART: a replica asks this master to pause writes, or this replica's master asks it to take over (hand-over.ts). */
+  /** Handles MFSTART: a replica asks this master to pause writes, or this replica's master asks it to take over (switchover.ts). */
   handleRequest(replica: KnownNode, link: BusLink): void {
-    const { context, messenger, pause, shutdown } = this.parts;
+    const { context, messenger, pause, shutdown } = this.dependencies;
     const { view, nowMs, log } = context;
     if (replica === view.myself.master) {
       if (shutdown.isInProgress) return;
@@ -137,7 +137,7 @@ export class ManualFailover {
   /** The header of the paused master contains its final offset. */
   handleHeader(sender: KnownNode, header: MessageHeader): void {
     const { state } = this;
-    const { view, log } = this.parts.context;
+    const { view, log } = this.dependencies.context;
     if (state.kind !== 'asking' || !header.isPaused || sender !== view.myself.master) return;
     log.notice(`Received replication offset for paused master manual failover: ${header.offset}`);
     this.state = { kind: 'catching-up', endMs: state.endMs, offset: header.offset };
@@ -147,7 +147,7 @@ export class ManualFailover {
   /** Returns true when the replica has just reached the master's final offset. */
   checkOffset(): boolean {
     const { state } = this;
-    const { context, lineage, replication } = this.parts;
+    const { context, lineage, replication } = this.dependencies;
     // Before the first synchronisation the offsets are not comparable.
     if (state.kind !== 'catching-up' || !lineage.isSynchronised) return false;
     if (replication.processedOffset !== state.offset) return false;
@@ -158,13 +158,13 @@ export class ManualFailover {
 
   /** Ends the failover on the replica, because it could lose acknowledged writes. */
   refuse(): void {
-    this.state = { kind: 'refused', endMs: this.parts.context.nowMs + REFUSAL_SHOWN_MS };
+    this.state = { kind: 'refused', endMs: this.dependencies.context.nowMs + REFUSAL_SHOWN_MS };
   }
 
   /** Ends the failover after its timeout, and sends the offset of a paused master. Returns the next deadline. */
   runDue(nowMs: number): number {
     const { state } = this;
-    const { context, messenger } = this.parts;
+    const { context, messenger } = this.dependencies;
     if (state.kind === 'none') return Infinity;
     if (nowMs > state.endMs) {
       if (state.kind !== 'refused') context.log.warning('Manual failover timed out.');
@@ -184,7 +184,7 @@ export class ManualFailover {
     const { state } = this;
     this.state = NONE;
     if (state.kind !== 'pausing') return;
-    this.parts.context.view.isPausedForFailover = false;
-    this.parts.pause.end('failover');
+    this.dependencies.context.view.isPausedForFailover = false;
+    this.dependencies.pause.end('failover');
   }
 }

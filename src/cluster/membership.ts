@@ -11,15 +11,15 @@ import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
-import { nameOf } from './node-search.js';
-import type { OwnRole } from './own-role.js';
+import { nameOf } from './node-rediscovery.js';
+import type { LocalRole } from './local-role.js';
 import { KnownNode } from './view/node.js';
 import { SlotSet } from './view/slots.js';
 
 /** Redis's CLUSTER_BLACKLIST_TTL. */
-const FORGOTTEN_MS = 60_000;
-const SHORTEST_HANDSHAKE_MS = 1000;
-const REFUTED_MS = 1000;
+const BLACKLIST_TTL_MS = 60_000;
+const MIN_HANDSHAKE_MS = 1000;
+const STALE_ADDRESS_MS = 1000;
 const ID_LENGTH = 40;
 /** Gossip adds no more nodes above this limit, which is larger than any real cluster. */
 const MAX_NODES = 16_384;
@@ -31,28 +31,28 @@ interface NodeAddress {
   readonly busPort: number;
 }
 
-export interface MembershipParts {
+export interface MembershipDependencies {
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly messenger: Messenger;
   readonly detector: FailureDetector;
   readonly forgottenNodes: ForgottenNodes;
-  readonly role: OwnRole;
+  readonly role: LocalRole;
   readonly random: Randomness;
 }
 
 export class Membership {
-  constructor(private readonly parts: MembershipParts) {}
+  constructor(private readonly dependencies: MembershipDependencies) {}
 
   /** Starts a handshake with the node at an address, unless one is in progress. */
   meet(address: { readonly host: string; readonly port: number; readonly busPort: number }): void {
-    for (const { membership, host, port, busPort } of this.parts.context.view.nodes) {
+    for (const { membership, host, port, busPort } of this.dependencies.context.view.nodes) {
       const isSame = host === address.host && port === address.port && busPort === address.busPort;
       if (isSame && membership === 'handshake') return;
     }
     const node = this.addInHandshake({ ...address, secondaryPort: 0 });
     node.sendsMeet = true;
-    this.parts.bus.connect(node);
+    this.dependencies.bus.connect(node);
   }
 
   /** Handles a MEET from an unknown node: connects to it and starts a handshake to learn its id. */
@@ -61,12 +61,12 @@ export class Membership {
     // The link does not reveal the sender's address. Gossip, or a MEET sent by this node, will provide it.
     if (address.host === '') return;
     const node = this.addInHandshake(address);
-    this.parts.bus.connect(node);
-    this.parts.context.store.save();
+    this.dependencies.bus.connect(node);
+    this.dependencies.context.store.save();
   }
 
   private addInHandshake({ host, port, secondaryPort, busPort }: NodeAddress): KnownNode {
-    const { nowMs, view } = this.parts.context;
+    const { nowMs, view } = this.dependencies.context;
     const node = new KnownNode({ id: this.newId(), shardId: this.newId(), host, port, busPort }, nowMs);
     node.secondaryPort = secondaryPort;
     node.membership = 'handshake';
@@ -75,14 +75,14 @@ export class Membership {
   }
 
   newId(): NodeId {
-    return toNodeId(this.parts.random.hex(ID_LENGTH));
+    return toNodeId(this.dependencies.random.hex(ID_LENGTH));
   }
 
   /**
    * A node in handshake has sent its id. Returns false if that node was known already; the new entry is removed then.
    */
   completeHandshake(link: BusLink, node: KnownNode, header: MessageHeader): boolean {
-    const { view, store, log, nowMs } = this.parts.context;
+    const { view, store, log, nowMs } = this.dependencies.context;
     const known = view.find(header.sender);
     if (known !== undefined) {
       log.verbose(`Handshake: we already know node ${describeNode(known)}, updating the address if needed.`);
@@ -110,8 +110,8 @@ export class Membership {
    * messages forever. So this node sends MEET again to a node that has no link to it after a handshake.
    */
   runDue(nowMs: number): number {
-    const { view, nodeTimeoutMs } = this.parts.context;
-    const limitMs = Math.max(nodeTimeoutMs, SHORTEST_HANDSHAKE_MS);
+    const { view, nodeTimeoutMs } = this.dependencies.context;
+    const limitMs = Math.max(nodeTimeoutMs, MIN_HANDSHAKE_MS);
     let nextMs = Infinity;
     for (const node of [...view.nodes]) {
       if (node.membership === 'handshake') {
@@ -124,13 +124,13 @@ export class Membership {
   }
 
   private checkLinkFrom(node: KnownNode, nowMs: number, limitMs: number): number {
-    const isMissing = this.parts.bus.linkFrom(node) === null;
+    const isMissing = this.dependencies.bus.linkFrom(node) === null;
     if (isMissing && nowMs > node.lastMeetMs + limitMs) this.meetAgain(node);
     return Math.max(node.lastMeetMs, isMissing ? 0 : nowMs) + limitMs + 1;
   }
 
   private meetAgain(node: KnownNode): void {
-    const { context, bus, messenger } = this.parts;
+    const { context, bus, messenger } = this.dependencies;
     node.lastMeetMs = context.nowMs;
     const link = bus.linkTo(node);
     if (link?.isConnected === true) messenger.meet(link, node);
@@ -138,7 +138,7 @@ export class Membership {
 
   /** @param sender null: a node that has sent a MEET and is not known yet */
   handleGossip(sender: KnownNode | null, entries: readonly GossipEntry[]): void {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     for (const entry of entries) {
       const node = view.find(entry.id);
       if (node === view.myself) continue;
@@ -148,7 +148,7 @@ export class Membership {
   }
 
   private updateFromGossip(sender: KnownNode | null, node: KnownNode, entry: GossipEntry): void {
-    const { detector } = this.parts;
+    const { detector } = this.dependencies;
     const isDown = (entry.flags & (NodeFlag.suspected | NodeFlag.failed)) !== 0;
     if (sender?.isMaster === true) {
       if (isDown) detector.failureReported(sender, node);
@@ -157,11 +157,11 @@ export class Membership {
     if (isDown) return detector.verify(node);
     detector.pongReported(node, entry.pongReceivedSeconds * 1000);
     if (node.health === 'alive' || (entry.flags & NodeFlag.noAddress) !== 0 || entry.host === '') return;
-    if (!hasAddress(node, entry) && !this.isRefuted(node, entry)) this.setAddress(node, entry);
+    if (!hasAddress(node, entry) && !this.isStaleAddress(node, entry)) this.setAddress(node, entry);
   }
 
   private addFromGossip(entry: GossipEntry): void {
-    const { context, bus, forgottenNodes } = this.parts;
+    const { context, bus, forgottenNodes } = this.dependencies;
     const { view, nowMs, log } = context;
     const isUseless = (entry.flags & (NodeFlag.noAddress | NodeFlag.handshake)) !== 0 || entry.host === '';
     if (isUseless || forgottenNodes.has(entry.id) || view.nodeCount >= MAX_NODES) return;
@@ -177,12 +177,12 @@ export class Membership {
 
   /** Adopts the address from which a node has sent a message on its own link. */
   updateAddress(node: KnownNode, link: BusLink, header: MessageHeader): void {
-    if (link === this.parts.bus.linkTo(node)) return;
+    if (link === this.dependencies.bus.linkTo(node)) return;
     const address = this.addressOf(link, header);
     if (address.host === '' || hasAddress(node, address)) return;
-    if (link.direction === 'from' && this.isRefuted(node, address)) return;
+    if (link.direction === 'from' && this.isStaleAddress(node, address)) return;
     this.setAddress(node, address);
-    this.parts.context.log.notice(
+    this.dependencies.context.log.notice(
       `Address updated for node ${describeNode(node)}, now ${address.host}:${address.port}`,
     );
   }
@@ -191,12 +191,16 @@ export class Membership {
    * Whether a different node has just responded at this address. Each connection attempt makes that node try an address too, so nodes with
    * outdated names would keep each other busy.
    */
-  private isRefuted({ hasNoAddress, host, displacedAtMs }: KnownNode, address: NodeAddress): boolean {
-    return hasNoAddress && host === address.host && this.parts.context.nowMs < displacedAtMs + REFUTED_MS;
+  private isStaleAddress({ hasNoAddress, host, displacedAtMs }: KnownNode, address: NodeAddress): boolean {
+    return (
+      hasNoAddress &&
+      host === address.host &&
+      this.dependencies.context.nowMs < displacedAtMs + STALE_ADDRESS_MS
+    );
   }
 
   private setAddress(node: KnownNode, address: NodeAddress): void {
-    const { context, bus, role } = this.parts;
+    const { context, bus, role } = this.dependencies;
     node.host = address.host;
     node.port = address.port;
     node.secondaryPort = address.secondaryPort;
@@ -212,11 +216,11 @@ export class Membership {
    * be found again.
    */
   clearAddress(node: KnownNode): void {
-    const { store, log, nowMs } = this.parts.context;
+    const { store, log, nowMs } = this.dependencies.context;
     log.notice(
       `Another node answers at ${node.host}:${node.port}, the address of node ${describeNode(node)}`,
     );
-    this.parts.bus.drop(node);
+    this.dependencies.bus.drop(node);
     node.hasNoAddress = true;
     node.displacedAtMs = nowMs;
     store.save();
@@ -231,9 +235,9 @@ export class Membership {
    * Marks a node as replaced if a new, empty node has responded under its name. The check is strict, because an outdated address may lead
    * to a node of any cluster.
    */
-  noteStranger(node: KnownNode, header: MessageHeader, { hostname }: Extensions): void {
+  onUnexpectedNode(node: KnownNode, header: MessageHeader, { hostname }: Extensions): void {
     const isNew =
-      this.parts.context.view.find(header.sender) === undefined &&
+      this.dependencies.context.view.find(header.sender) === undefined &&
       header.masterId === null &&
       new SlotSet(header.slots).size === 0;
     const hasSameName =
@@ -245,8 +249,8 @@ export class Membership {
    * Learns this node's address from an incoming link, unless `cluster-announce-ip` sets it. A machine may have several addresses, so a
    * member's link changes a known address only if no member reaches this node there.
    */
-  learnOwnAddress(link: BusLink, isMeeting: boolean, isFromMember: boolean): void {
-    const { view, values, store, log } = this.parts.context;
+  learnLocalAddress(link: BusLink, isMeeting: boolean, isFromMember: boolean): void {
+    const { view, values, store, log } = this.dependencies.context;
     const { myself } = view;
     if (values['cluster-announce-ip'] !== '' || link.localAddress === myself.host) return;
     if (!isMeeting && myself.host !== '' && (!isFromMember || this.isReachedAt(myself.host))) return;
@@ -258,14 +262,14 @@ export class Membership {
   }
 
   private isReachedAt(host: string): boolean {
-    for (const { direction, node, localAddress } of this.parts.bus.links())
+    for (const { direction, node, localAddress } of this.dependencies.bus.links())
       if (direction === 'from' && node !== null && localAddress === host) return true;
     return false;
   }
 
   /** Applies the ping extensions: the sender's names and shard id, and the nodes that it has removed with CLUSTER FORGET. */
   handleExtensions(sender: KnownNode, extensions: Extensions): void {
-    const { view, store } = this.parts.context;
+    const { view, store } = this.dependencies.context;
     const { hostname, humanName, forgotten } = extensions;
     sender.forClients = extensions.forClients ?? null;
     if (sender.hostname !== hostname || sender.humanName !== humanName) {
@@ -276,38 +280,38 @@ export class Membership {
     for (const { id, forSeconds } of forgotten) {
       const node = view.find(id);
       if (node === undefined || node === view.myself || node === view.myself.master) continue;
-      this.forget(node, Math.min(forSeconds * 1000, FORGOTTEN_MS * 60));
+      this.forget(node, Math.min(forSeconds * 1000, BLACKLIST_TTL_MS * 60));
     }
     this.setShard(sender, extensions.shardId ?? sender.master?.shardId ?? sender.shardId);
   }
 
   private setShard(sender: KnownNode, shardId: string): void {
-    const { view, store } = this.parts.context;
+    const { view, store } = this.dependencies.context;
     if (sender.shardId !== shardId) {
       sender.shardId = shardId;
       store.save();
     }
     if (view.myself.master === sender && view.myself.shardId !== shardId) {
       view.myself.shardId = shardId;
-      store.saveBinding();
+      store.saveBeforeSending();
     }
   }
 
-  forget(node: KnownNode, forMs = FORGOTTEN_MS): void {
-    this.parts.forgottenNodes.add(node.id, forMs);
+  forget(node: KnownNode, forMs = BLACKLIST_TTL_MS): void {
+    this.dependencies.forgottenNodes.add(node.id, forMs);
     this.remove(node);
-    this.parts.context.store.save();
+    this.dependencies.context.store.save();
   }
 
   /** Removes all other nodes, and the record of forgotten ones. */
   reset(): void {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     for (const node of [...view.nodes]) if (node !== view.myself) this.remove(node);
-    this.parts.forgottenNodes.clear();
+    this.dependencies.forgottenNodes.clear();
   }
 
   private remove(node: KnownNode): void {
-    const { context, bus, detector } = this.parts;
+    const { context, bus, detector } = this.dependencies;
     context.view.remove(node);
     bus.forget(node);
     detector.forget(node);
@@ -315,7 +319,7 @@ export class Membership {
 
   private addressOf(link: BusLink, header: MessageHeader): NodeAddress {
     const { port, secondaryPort, busPort } = header;
-    const host = senderHost(link, header, this.parts.context.view.myself.busPort);
+    const host = senderHost(link, header, this.dependencies.context.view.myself.busPort);
     return { host, port, secondaryPort, busPort };
   }
 }

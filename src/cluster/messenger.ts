@@ -2,7 +2,7 @@
  * Sends messages on the cluster bus: builds the header from this node's view, counts messages, and holds each message until the epochs,
  * votes and slot claims that it announces are on disk.
  */
-import type { Payload } from '../base/resp/payload.js';
+import type { Payload } from '../base/resp/pubsub-payload.js';
 import { SharedBuffer, type BufferSource } from '../base/resp/shared-buffer.js';
 import type { NodeId } from '../failover/identity.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
@@ -19,7 +19,7 @@ import {
   type MessageType,
 } from './bus/message.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
-import type { Lineage } from './lineage.js';
+import type { DatasetLineage } from './dataset-lineage.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeSuspicions } from './node-suspicions.js';
 import { chooseGossip } from './rules/gossip-selection.js';
@@ -27,7 +27,7 @@ import { claimedSlots } from './rules/slot-claims.js';
 import type { KnownNode } from './view/node.js';
 import { flagBits } from './view/node-flags.js';
 import type { WorkScheduler } from './work-scheduler.js';
-import type { LogStall } from '../engine/server/log-stall.js';
+import type { FsyncStall } from '../engine/server/fsync-stall.js';
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
 /** See {@link Messenger.broadcastPongSoon}. */
@@ -46,17 +46,22 @@ export class MessageCounter {
   }
 }
 
-export interface MessengerParts {
+export interface MessengerDependencies {
   readonly buffers: BufferSource;
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly suspicions: NodeSuspicions;
-  readonly lineage: Lineage;
+  readonly lineage: DatasetLineage;
   readonly group: Pick<
     DurableGroup,
-    'asksToBeReplaced' | 'isBlockedByDisk' | 'isEnabled' | 'isFsyncOverdue' | 'isLeading' | 'survivesFailure'
+    | 'requestsReplacement'
+    | 'isBlockedByDisk'
+    | 'isEnabled'
+    | 'isFsyncOverdue'
+    | 'isLeading'
+    | 'survivesFailure'
   >;
-  readonly logStall: LogStall;
+  readonly fsyncStall: FsyncStall;
   readonly persistence: Pick<Persistence, 'refusesWrites'>;
   readonly forgottenNodes: ForgottenNodes;
   readonly scheduler: WorkScheduler;
@@ -66,27 +71,27 @@ export interface MessengerParts {
 export class Messenger {
   readonly sent = new MessageCounter();
   private nextBroadcastMs = 0;
-  private isBroadcastOwed = false;
+  private isBroadcastPending = false;
 
-  constructor(private readonly parts: MessengerParts) {}
+  constructor(private readonly dependencies: MessengerDependencies) {}
 
   ping(node: KnownNode): void {
-    const link = this.parts.bus.linkTo(node);
-    if (link !== null) this.sendQuestion(link, node, 'ping');
+    const link = this.dependencies.bus.linkTo(node);
+    if (link !== null) this.sendProbe(link, node, 'ping');
   }
 
   meet(link: BusLink, node: KnownNode): void {
-    this.sendQuestion(link, node, 'meet');
+    this.sendProbe(link, node, 'meet');
   }
 
   /** Sends the first message on a new link: a MEET during a handshake that this node started, otherwise a PING. */
   sendFirstMessage(link: BusLink, node: KnownNode): void {
-    this.sendQuestion(link, node, node.sendsMeet ? 'meet' : 'ping');
+    this.sendProbe(link, node, node.sendsMeet ? 'meet' : 'ping');
   }
 
   /** Sends a PING or a MEET, which the node must answer in time. */
-  private sendQuestion(link: BusLink, node: KnownNode, type: 'ping' | 'meet'): void {
-    const { context, suspicions } = this.parts;
+  private sendProbe(link: BusLink, node: KnownNode, type: 'ping' | 'meet'): void {
+    const { context, suspicions } = this.dependencies;
     const body = this.gossip(type);
     const isFirst = node.pingSentMs === 0;
     suspicions.pingPending(node);
@@ -111,8 +116,8 @@ export class Messenger {
 
   /** Announces a change of this node to all nodes, without waiting for their PINGs. */
   broadcastPong(): void {
-    this.nextBroadcastMs = this.parts.context.nowMs + BROADCAST_INTERVAL_MS;
-    this.isBroadcastOwed = false;
+    this.nextBroadcastMs = this.dependencies.context.nowMs + BROADCAST_INTERVAL_MS;
+    this.isBroadcastPending = false;
     this.broadcast(this.gossip('pong'));
   }
 
@@ -121,22 +126,22 @@ export class Messenger {
    * because one of them may have to replace it.
    */
   broadcastPongSoon(): void {
-    const { nowMs, view } = this.parts.context;
+    const { nowMs, view } = this.dependencies.context;
     if (nowMs >= this.nextBroadcastMs) return this.broadcastPong();
-    if (!this.isBroadcastOwed) this.parts.scheduler.wake();
-    this.isBroadcastOwed = true;
+    if (!this.isBroadcastPending) this.dependencies.scheduler.wake();
+    this.isBroadcastPending = true;
     if (view.myself.replicas.size > 0) this.broadcastPongToReplicas();
   }
 
   /** Sends a deferred broadcast when it is due. Returns the next deadline. */
   runDue(nowMs: number): number {
-    if (this.isBroadcastOwed && nowMs >= this.nextBroadcastMs) this.broadcastPong();
-    return this.isBroadcastOwed ? this.nextBroadcastMs : Infinity;
+    if (this.isBroadcastPending && nowMs >= this.nextBroadcastMs) this.broadcastPong();
+    return this.isBroadcastPending ? this.nextBroadcastMs : Infinity;
   }
 
   /** Sends this node's offset and slots to the replicas of its shard. */
   broadcastPongToReplicas(): void {
-    const { myMaster, myself } = this.parts.context.view;
+    const { myMaster, myself } = this.dependencies.context.view;
     this.broadcast(
       this.gossip('pong'),
       (node) => node !== myself && node.master !== null && node.master === myMaster,
@@ -167,17 +172,17 @@ export class Messenger {
   }
 
   /** Sends an UPDATE with the owner's slots to a node whose slot claim is outdated. */
-  update(node: KnownNode, owner: KnownNode): void {
+  sendUpdate(node: KnownNode, owner: KnownNode): void {
     this.sendTo(node, {
       type: 'update',
       configEpoch: owner.configEpoch,
       owner: owner.id,
-      slots: claimedSlots(this.parts.context.view, owner),
+      slots: claimedSlots(this.dependencies.context.view, owner),
     });
   }
 
   /** Sends a master an UPDATE with all slots that it owns in this node's view, including those that it does not claim. */
-  remind(master: KnownNode): void {
+  sendSlotReminder(master: KnownNode): void {
     const { configEpoch, id, slots } = master;
     this.sendTo(master, { type: 'update', configEpoch, owner: id, slots: slots.bitmap });
   }
@@ -188,7 +193,7 @@ export class Messenger {
       this.broadcast({ type: 'publish', channel, message });
       return;
     }
-    const { myMaster } = this.parts.context.view;
+    const { myMaster } = this.dependencies.context.view;
     this.broadcast(
       { type: 'publishshard', channel, message },
       (node) => node === myMaster || (node.master !== null && node.master === myMaster),
@@ -196,7 +201,7 @@ export class Messenger {
   }
 
   private sendTo(node: KnownNode, body: MessageBody): void {
-    const link = this.parts.bus.linkTo(node);
+    const link = this.dependencies.bus.linkTo(node);
     if (link !== null) this.send([link], body);
   }
 
@@ -205,7 +210,7 @@ export class Messenger {
   }
 
   private linksToMembers(isReceiver: (node: KnownNode) => boolean = () => true): BusLink[] {
-    const { context, bus } = this.parts;
+    const { context, bus } = this.dependencies;
     const links: BusLink[] = [];
     for (const node of context.view.nodes) {
       if (node === context.view.myself || node.membership !== 'member' || !isReceiver(node)) continue;
@@ -223,7 +228,7 @@ export class Messenger {
     onSent: () => void = () => undefined,
   ): void {
     if (links.length === 0) return;
-    const { context, bus, buffers } = this.parts;
+    const { context, bus, buffers } = this.dependencies;
     const isLong = 'message' in body && body.message.length >= buffers.minSharedBytes;
     const shared = isLong ? SharedBuffer.allocate(buffers, lengthWithoutExtensions(body)) : null;
     const bytes = encodeMessage({ header: this.header(body, isForced), body }, shared?.bytes);
@@ -234,26 +239,28 @@ export class Messenger {
       onSent();
     };
     // A node that is blocked on its log output serves no clients. It stays silent, as a Redis node would, so that the others replace it.
-    context.store.whenBindingSaved(() => this.parts.logStall.afterwards(write));
+    context.store.whenSafeToSend(() => this.dependencies.fsyncStall.afterwards(write));
   }
 
   private get cannotWrite(): boolean {
-    const { context, group, persistence } = this.parts;
+    const { context, group, persistence } = this.dependencies;
     if (!group.isEnabled)
       return context.values['cluster-replace-unwritable-master'] && persistence.refusesWrites;
     // A master with an overdue fsync still accepts writes, but could not persist its vote when another shard needs it.
     if (group.isFsyncOverdue && group.survivesFailure) return true;
-    return group.asksToBeReplaced || group.isBlockedByDisk || persistence.refusesWrites;
+    return group.requestsReplacement || group.isBlockedByDisk || persistence.refusesWrites;
   }
 
   private get shardElections(): MessageHeader['shardElections'] {
-    const { view, values } = this.parts.context;
+    const { view, values } = this.dependencies.context;
     if (!values['cluster-shard-elections']) return 'unsupported';
-    return view.electsInShard && view.myself.isMaster && this.parts.group.isLeading ? 'leading' : 'supported';
+    return view.usesShardElections && view.myself.isMaster && this.dependencies.group.isLeading
+      ? 'leading'
+      : 'supported';
   }
 
   private header(body: MessageBody, isForced: boolean): MessageHeader {
-    const { context, lineage } = this.parts;
+    const { context, lineage } = this.dependencies;
     const { view, values } = context;
     const { myself } = view;
     const shardMaster = view.myMaster ?? myself;
@@ -270,7 +277,7 @@ export class Messenger {
       host: values['cluster-announce-ip'] ?? '',
       flags: flagBits(myself, true),
       isServing: view.isServing,
-      handicap: myself.handicap,
+      electionPenalty: myself.electionPenalty,
       isInPreferredZone: myself.isInPreferredZone,
       cannotWrite: this.cannotWrite,
       shardElections: this.shardElections,
@@ -281,9 +288,9 @@ export class Messenger {
   }
 
   private gossip(type: 'ping' | 'pong' | 'meet'): MessageBody {
-    const { context, forgottenNodes, random } = this.parts;
-    const tellsFailures = this.parts.group.isEnabled && context.view.myself.isMaster;
-    const chosen = chooseGossip(context.view, (bound) => random.integer(bound), tellsFailures);
+    const { context, forgottenNodes, random } = this.dependencies;
+    const gossipsFailures = this.dependencies.group.isEnabled && context.view.myself.isMaster;
+    const chosen = chooseGossip(context.view, (bound) => random.integer(bound), gossipsFailures);
     const { hostname, humanName, shardId } = context.view.myself;
     const extensions = { hostname, humanName, shardId, forgotten: forgottenNodes.list() };
     return { type, gossip: chosen.map(entryOf), extensions };

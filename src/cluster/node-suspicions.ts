@@ -25,19 +25,19 @@ export class NodeSuspicions {
   pingPending(node: KnownNode): void {
     const { nowMs } = this.context;
     if (node.pingSentMs === 0) node.pingSentMs = nowMs;
-    this.of(node).probed(nowMs);
+    this.of(node).onProbeSent(nowMs);
   }
 
   /** Restarts the timeout when the pending PING is actually sent, because it may have waited for the disk. */
   pingSent(node: KnownNode): void {
-    if (node.pingSentMs !== 0) this.of(node).heard(this.context.nowMs);
+    if (node.pingSentMs !== 0) this.of(node).onData(this.context.nowMs);
   }
 
   /** Records that a message of any type has arrived from the node. */
   messageReceived(node: KnownNode): void {
     const { nowMs } = this.context;
     node.dataReceivedMs = nowMs;
-    this.of(node).heard(nowMs);
+    this.of(node).onData(nowMs);
   }
 
   /** Records the node's PONG to this node's PING. */
@@ -45,7 +45,7 @@ export class NodeSuspicions {
     const { nowMs } = this.context;
     node.pongReceivedMs = nowMs;
     node.pingSentMs = 0;
-    this.of(node).alive(nowMs);
+    this.of(node).onReply(nowMs);
   }
 
   forget(node: KnownNode): void {

@@ -1,8 +1,8 @@
 /** Carries out the actions that the CLUSTER commands request: changes to slots, roles and members, and queries. */
-import type { Payload } from '../base/resp/payload.js';
+import type { Payload } from '../base/resp/pubsub-payload.js';
 import { toNodeId } from '../failover/identity.js';
 import type { Epoch } from '../failover/epoch.js';
-import type { FailoverHistory } from '../failover/history.js';
+import type { FailoverHistory } from '../failover/failover-history.js';
 import { VoteLedger } from '../failover/vote-ledger.js';
 import type { DurableGroup } from '../replication/group/durable-group.js';
 import type { Server } from '../engine/server/server.js';
@@ -13,18 +13,18 @@ import type { ElectionAttempt } from './election-attempt.js';
 import { describeNode } from './events.js';
 import type { FailureDetector } from './failure-detector.js';
 import type { ForgottenNodes } from './forgotten-nodes.js';
-import type { GroupConfirmation } from './group-confirmation.js';
+import type { CommitWaiter } from './commit-waiter.js';
 import type { ManualFailover } from './manual-failover.js';
 import type { Membership } from './membership.js';
 import type { Messenger } from './messenger.js';
-import type { MoveRecords } from './move-records.js';
+import type { SlotMoveRecords } from './slot-move-records.js';
 import type { NodeContext } from './node-context.js';
 import type { OpenSlots } from './open-slots/open-slots.js';
-import type { OwnRole } from './own-role.js';
-import type { SlotOwnership } from './ownership.js';
-import type { Lineage } from './lineage.js';
-import type { RecalledSlots } from './recalled-slots.js';
-import type { Receiver } from './receiver.js';
+import type { LocalRole } from './local-role.js';
+import type { SlotOwnership } from './slot-ownership.js';
+import type { DatasetLineage } from './dataset-lineage.js';
+import type { SlotRecovery } from './slot-recovery.js';
+import type { MessageReceiver } from './message-receiver.js';
 import type { SlotMigrations } from './slot-migration/slot-migrations.js';
 import type { ClusterView } from './view/cluster-view.js';
 import type { KnownNode } from './view/node.js';
@@ -33,28 +33,28 @@ import type { WorkScheduler } from './work-scheduler.js';
 import type { CommittedSlots } from './shard-elections/committed-slots.js';
 import type { SlotDisputes } from './shard-elections/slot-disputes.js';
 
-export interface OperatorActionsParts {
+export interface OperatorActionsDependencies {
   readonly server: Server;
   readonly history: FailoverHistory;
   readonly context: NodeContext;
   readonly bus: Bus;
   readonly messenger: Messenger;
-  readonly receiver: Receiver;
+  readonly receiver: MessageReceiver;
   readonly membership: Membership;
   readonly forgottenNodes: ForgottenNodes;
   readonly detector: FailureDetector;
   readonly ownership: SlotOwnership;
-  readonly recalledSlots: RecalledSlots;
-  readonly role: OwnRole;
+  readonly recalledSlots: SlotRecovery;
+  readonly role: LocalRole;
   readonly election: ElectionAttempt;
   readonly manualFailover: ManualFailover;
   readonly candidate: Candidate;
   readonly group: DurableGroup;
-  readonly lineage: Lineage;
+  readonly lineage: DatasetLineage;
   readonly slotMigrations: SlotMigrations;
-  readonly records: MoveRecords;
+  readonly records: SlotMoveRecords;
   readonly openSlots: OpenSlots;
-  readonly confirmation: GroupConfirmation;
+  readonly confirmation: CommitWaiter;
   readonly committedSlots: CommittedSlots;
   readonly disputes: SlotDisputes;
   readonly scheduler: WorkScheduler;
@@ -63,80 +63,80 @@ export interface OperatorActionsParts {
 export class OperatorActions implements ClusterActions {
   readonly view: ClusterView;
 
-  constructor(private readonly parts: OperatorActionsParts) {
-    this.view = parts.context.view;
+  constructor(private readonly dependencies: OperatorActionsDependencies) {
+    this.view = dependencies.context.view;
   }
 
   get history(): FailoverHistory {
-    return this.parts.history;
+    return this.dependencies.history;
   }
 
   get offset(): number {
-    return this.parts.lineage.offset;
+    return this.dependencies.lineage.offset;
   }
 
   get slotMigrations(): SlotMigrations {
-    return this.parts.slotMigrations;
+    return this.dependencies.slotMigrations;
   }
 
-  get records(): MoveRecords {
-    return this.parts.records;
+  get records(): SlotMoveRecords {
+    return this.dependencies.records;
   }
 
   get openSlots(): OpenSlots {
-    return this.parts.openSlots;
+    return this.dependencies.openSlots;
   }
 
-  get confirmation(): GroupConfirmation {
-    return this.parts.confirmation;
+  get confirmation(): CommitWaiter {
+    return this.dependencies.confirmation;
   }
 
   get disputes(): SlotDisputes {
-    return this.parts.disputes;
+    return this.dependencies.disputes;
   }
 
   get changesToSave(): number {
-    return this.parts.context.store.changesToSave;
+    return this.dependencies.context.store.changesToSave;
   }
 
   whenSaved(run: () => void): void {
-    this.parts.context.store.whenAllSaved(run);
+    this.dependencies.context.store.whenAllSaved(run);
   }
 
   /** Saves a change that must be on disk before the next bus message, and wakes the scheduler. */
-  private saveBinding(): void {
-    this.parts.context.store.saveBinding();
-    this.parts.scheduler.wake();
+  private saveBeforeSending(): void {
+    this.dependencies.context.store.saveBeforeSending();
+    this.dependencies.scheduler.wake();
   }
 
   meet(host: string, port: number, busPort: number): void {
-    this.parts.membership.meet({ host, port, busPort });
-    this.parts.scheduler.wake();
+    this.dependencies.membership.meet({ host, port, busPort });
+    this.dependencies.scheduler.wake();
   }
 
   forget(node: KnownNode): void {
-    this.parts.membership.forget(node);
-    this.saveBinding();
+    this.dependencies.membership.forget(node);
+    this.saveBeforeSending();
   }
 
   isForgotten(id: string): boolean {
-    return this.parts.forgottenNodes.has(toNodeId(id));
+    return this.dependencies.forgottenNodes.has(toNodeId(id));
   }
 
   mayLeaveShard(): boolean {
-    return this.parts.role.mayLeaveShard();
+    return this.dependencies.role.mayLeaveShard();
   }
 
   replicate(master: KnownNode): void {
-    this.parts.role.follow(master);
-    this.parts.role.synchroniseAgain();
-    this.saveBinding();
+    this.dependencies.role.follow(master);
+    this.dependencies.role.synchroniseAgain();
+    this.saveBeforeSending();
     // The other nodes must know the new shard to send this node its messages.
-    this.parts.messenger.broadcastPong();
+    this.dependencies.messenger.broadcastPong();
   }
 
   failOver(kind: ManualFailoverKind, acceptsLoss = false): void {
-    const { manualFailover, candidate, group, scheduler, context } = this.parts;
+    const { manualFailover, candidate, group, scheduler, context } = this.dependencies;
     if (this.view.myself.isMaster) {
       context.log.warning('This node stays master although acknowledged writes may be lost (user request).');
       group.acceptLoss();
@@ -151,13 +151,13 @@ export class OperatorActions implements ClusterActions {
   }
 
   reset(hard: boolean): void {
-    const { context, membership, manualFailover, election, role, slotMigrations } = this.parts;
+    const { context, membership, manualFailover, election, role, slotMigrations } = this.dependencies;
     const { view } = this;
     const { myself } = view;
     const wasReplica = !myself.isMaster;
     manualFailover.reset();
     election.reset();
-    this.parts.recalledSlots.end();
+    this.dependencies.recalledSlots.end();
     slotMigrations.reset();
     role.leaveShard();
     view.setOwnerOfAll(SlotSet.all(), null);
@@ -172,23 +172,23 @@ export class OperatorActions implements ClusterActions {
       view.rename(myself, membership.newId());
       context.log.notice(`Node hard reset, now I'm ${myself.id} (was ${former})`);
     }
-    this.saveBinding();
+    this.saveBeforeSending();
   }
 
   assignSlots(slots: readonly Slot[], owner: KnownNode): void {
     for (const slot of slots) {
-      if (owner === this.view.myself) this.parts.server.slotDeletion.complete(slot);
+      if (owner === this.view.myself) this.dependencies.server.slotDeletion.complete(slot);
       this.view.importingFrom.delete(slot);
       this.view.setOwner(slot, owner);
     }
-    this.saveBinding();
+    this.saveBeforeSending();
   }
 
   unassignSlots(slots: readonly Slot[]): void {
-    this.parts.recalledSlots.end();
-    this.parts.ownership.endedImports.forget(SlotSet.of(slots));
+    this.dependencies.recalledSlots.end();
+    this.dependencies.ownership.completedImports.forget(SlotSet.of(slots));
     for (const slot of slots) this.view.setOwner(slot, null);
-    this.saveBinding();
+    this.saveBeforeSending();
   }
 
   /**
@@ -196,8 +196,8 @@ export class OperatorActions implements ClusterActions {
    * would report a moved key as missing. A durable shard always waits, because clients can write new keys at the target.
    */
   setMigrating(slot: Slot, target: KnownNode): void {
-    const { context, ownership } = this.parts;
-    ownership.endedImports.forget(SlotSet.of([slot]));
+    const { context, ownership } = this.dependencies;
+    ownership.completedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.set(slot, target);
     this.view.onChange();
     if (this.keysIn(slot) > 0 || this.confirmation.isNeeded) context.store.saveForReply();
@@ -210,9 +210,9 @@ export class OperatorActions implements ClusterActions {
    * that a replica may replace it.
    */
   setImporting(slot: Slot, source: KnownNode): void {
-    const { server, context, ownership } = this.parts;
+    const { server, context, ownership } = this.dependencies;
     // A repair repeats this command for a reopened import, which must still end by itself.
-    if (!this.view.importingFrom.has(slot)) ownership.endedImports.forget(SlotSet.of([slot]));
+    if (!this.view.importingFrom.has(slot)) ownership.completedImports.forget(SlotSet.of([slot]));
     server.slotDeletion.complete(slot);
     if (this.view.givenAway.has(slot) || this.view.myself.slots.size === 0) context.store.saveForReply();
     else context.store.save('later');
@@ -220,25 +220,26 @@ export class OperatorActions implements ClusterActions {
   }
 
   setStable(slot: Slot): void {
-    if (this.view.importingFrom.has(slot)) this.parts.ownership.endedImports.forget(SlotSet.of([slot]));
+    if (this.view.importingFrom.has(slot))
+      this.dependencies.ownership.completedImports.forget(SlotSet.of([slot]));
     this.view.migratingTo.delete(slot);
     this.view.importingFrom.delete(slot);
-    this.parts.context.store.saveForReply();
-    this.parts.scheduler.wake();
+    this.dependencies.context.store.saveForReply();
+    this.dependencies.scheduler.wake();
   }
 
   private keysIn(slot: Slot): number {
-    return this.parts.server.keyspace.slotIndex?.countIn(slot) ?? 0;
+    return this.dependencies.server.keyspace.slotIndex?.countIn(slot) ?? 0;
   }
 
-  announceTaking(slot: Slot): void {
-    this.parts.committedSlots.reserveNext();
+  announceSlotAcquisition(slot: Slot): void {
+    this.dependencies.committedSlots.reserveNext();
     const source = this.view.importingFrom.get(slot);
-    if (source !== undefined) this.parts.ownership.endedImports.add(SlotSet.of([slot]), source);
+    if (source !== undefined) this.dependencies.ownership.completedImports.add(SlotSet.of([slot]), source);
   }
 
   setSlotOwner(slot: Slot, owner: KnownNode): void {
-    const { server, context, ownership, role, scheduler } = this.parts;
+    const { server, context, ownership, role, scheduler } = this.dependencies;
     const { view, values, log, store } = context;
     const { myself } = view;
     const hasKeys = this.keysIn(slot) > 0;
@@ -246,12 +247,12 @@ export class OperatorActions implements ClusterActions {
     const former = view.ownerOf(slot);
     const wasMine = former === myself;
     if (owner === myself) server.slotDeletion.complete(slot);
-    else ownership.endedImports.forget(SlotSet.of([slot]));
+    else ownership.completedImports.forget(SlotSet.of([slot]));
     view.setOwner(slot, owner);
     if (wasMine && owner !== myself) view.changedMoves.add(slot);
     // Two changes need not be on disk before the reply: a slot of another node, because its owner announces it again, and an empty slot
-    // that this node has imported, because the other nodes remind it after a crash (recalled-slots.ts).
-    if (owner === myself && !wasMine && (hasKeys || !view.importingFrom.has(slot))) store.saveBinding();
+    // that this node has imported, because the other nodes remind it after a crash (slot-recovery.ts).
+    if (owner === myself && !wasMine && (hasKeys || !view.importingFrom.has(slot))) store.saveBeforeSending();
     else store.save('later');
     // The cluster state depends only on whether all slots have owners, and on which masters own any.
     if (former === null || former.slots.size === 0 || owner.slots.size === 1) scheduler.wake();
@@ -261,45 +262,45 @@ export class OperatorActions implements ClusterActions {
         `Configuration change detected. Reconfiguring myself as a replica of ${describeNode(owner)}`,
       );
       role.follow(owner);
-      store.saveBinding();
+      store.saveBeforeSending();
     }
     if (owner === myself) this.endImport(slot);
   }
 
   private endImport(slot: Slot): void {
-    const { context, ownership, messenger } = this.parts;
+    const { context, ownership, messenger } = this.dependencies;
     const source = this.view.importingFrom.get(slot);
     if (source === undefined) return;
     this.view.importingFrom.delete(slot);
-    ownership.endedImports.add(SlotSet.of([slot]), source);
+    ownership.completedImports.add(SlotSet.of([slot]), source);
     const hasNewEpoch = ownership.bumpEpoch() !== null;
-    this.view.takenAtEpoch.set(slot, this.view.myself.configEpoch);
+    this.view.acquiredAtEpoch.set(slot, this.view.myself.configEpoch);
     if (hasNewEpoch) context.log.notice('configEpoch updated after importing slot');
     if (hasNewEpoch || this.keysIn(slot) > 0) messenger.broadcastPong();
     else messenger.broadcastPongSoon();
   }
 
   bumpEpoch(): Epoch | null {
-    return this.parts.ownership.bumpEpoch();
+    return this.dependencies.ownership.bumpEpoch();
   }
 
   setConfigEpoch(epoch: Epoch): void {
     this.view.myself.configEpoch = epoch;
     this.view.ledger.observe(epoch);
-    this.parts.context.log.notice(`configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
-    this.saveBinding();
+    this.dependencies.context.log.notice(`configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
+    this.saveBeforeSending();
   }
 
   saveConfiguration(): string | null {
-    return this.parts.context.store.saveNow();
+    return this.dependencies.context.store.saveNow();
   }
 
   failureReportsAbout(node: KnownNode): number {
-    return this.parts.detector.reportsAbout(node);
+    return this.dependencies.detector.reportsAbout(node);
   }
 
   publish(channel: string, message: Payload, sharded: boolean): void {
-    this.parts.messenger.publish(channel, message, sharded);
+    this.dependencies.messenger.publish(channel, message, sharded);
   }
 
   get links(): Iterable<LinkReport> {
@@ -307,7 +308,7 @@ export class OperatorActions implements ClusterActions {
   }
 
   private *linkReports(): Generator<LinkReport> {
-    for (const { direction, node, createdAtMs, bufferedBytes } of this.parts.bus.links()) {
+    for (const { direction, node, createdAtMs, bufferedBytes } of this.dependencies.bus.links()) {
       if (node === null) continue;
       yield {
         direction,
@@ -321,25 +322,28 @@ export class OperatorActions implements ClusterActions {
   }
 
   get messageCounts(): MessageCounts {
-    return { sent: this.parts.messenger.sent.byType, received: this.parts.receiver.received.byType };
+    return {
+      sent: this.dependencies.messenger.sent.byType,
+      received: this.dependencies.receiver.received.byType,
+    };
   }
 
   get linksOverLimit(): number {
-    return this.parts.bus.linksOverLimit;
+    return this.dependencies.bus.linksOverLimit;
   }
 
   killLinks(direction: 'to' | 'from' | 'all', node: KnownNode): void {
-    const { bus } = this.parts;
+    const { bus } = this.dependencies;
     const link = bus.linkTo(node);
     if (direction !== 'from' && link !== null) bus.closeLink(link);
     if (direction !== 'to') bus.dropFrom(node);
   }
 
   dropMessagesOfType(type: number | null): void {
-    this.parts.receiver.droppedType = type;
+    this.dependencies.receiver.droppedType = type;
   }
 
   get reasonNotFailingOver(): string | null {
-    return this.parts.election.reason;
+    return this.dependencies.election.reason;
   }
 }

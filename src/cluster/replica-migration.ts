@@ -5,19 +5,19 @@
 import type { Replication } from '../replication/replication.js';
 import type { Messenger } from './messenger.js';
 import type { NodeContext } from './node-context.js';
-import type { OwnRole } from './own-role.js';
+import type { LocalRole } from './local-role.js';
 import { chooseMigration, keepsDataWithoutMe } from './rules/migration-choice.js';
 
 /** After this time a PONG no longer proves that a node is up, and the nodes are pinged again. */
-const ANSWER_MS = 1000;
+const RESPONSE_TTL_MS = 1000;
 const CHECK_MS = 100;
 
 export class ReplicaMigration {
-  private askedAtMs = -Infinity;
+  private requestedAtMs = -Infinity;
 
   constructor(
     private readonly context: NodeContext,
-    private readonly parts: { readonly messenger: Messenger; readonly role: OwnRole },
+    private readonly dependencies: { readonly messenger: Messenger; readonly role: LocalRole },
     private readonly replication: Replication,
   ) {}
 
@@ -34,8 +34,8 @@ export class ReplicaMigration {
     if (target === null) return againMs ?? Infinity;
     if (values['data-loss-guards'] && !this.mayLeave(nowMs, barrier)) return nowMs + CHECK_MS;
     context.log.notice(`Migrating to orphaned master ${target.id}`);
-    this.parts.role.follow(target);
-    context.store.saveBinding();
+    this.dependencies.role.follow(target);
+    context.store.saveBeforeSending();
     return nowMs;
   }
 
@@ -44,9 +44,11 @@ export class ReplicaMigration {
     const { myself } = context.view;
     const { master } = myself;
     if (master === null || this.replication.role?.link.isUp !== true) return false;
-    if (nowMs - this.askedAtMs < ANSWER_MS) return keepsDataWithoutMe(context.view, this.askedAtMs, barrier);
-    this.askedAtMs = nowMs;
-    for (const node of [master, ...master.replicas]) if (node !== myself) this.parts.messenger.ping(node);
+    if (nowMs - this.requestedAtMs < RESPONSE_TTL_MS)
+      return keepsDataWithoutMe(context.view, this.requestedAtMs, barrier);
+    this.requestedAtMs = nowMs;
+    for (const node of [master, ...master.replicas])
+      if (node !== myself) this.dependencies.messenger.ping(node);
     return false;
   }
 }

@@ -30,7 +30,7 @@ export class StateMonitor {
   }
 
   /** Stops serving keys, as after a partition, until the other nodes have had time to report whether a replica has replaced this master. */
-  countAsCutOff(): void {
+  treatAsPartitioned(): void {
     const { view, nowMs, log } = this.context;
     if (view.isServing) log.notice('Cluster state changed: fail');
     this.serving.countAsCutOff(view, nowMs);
@@ -43,7 +43,7 @@ export class StateMonitor {
   private get shardServes(): boolean | undefined {
     const { view, values } = this.context;
     const { myself } = view;
-    if (!view.electsInShard) {
+    if (!view.usesShardElections) {
       const isSpare = myself.isMaster && myself.slots.size + myself.replicas.size === 0;
       return values['cluster-shard-elections'] && isSpare ? true : undefined;
     }

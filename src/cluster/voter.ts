@@ -22,7 +22,7 @@ export class Voter {
       configEpoch: header.configEpoch,
       slots: header.slots,
       isForced: header.isForced,
-      mayAskAgain: values['cluster-election-delay'] === 'fast' && !header.isForced,
+      mayRepeatRequest: values['cluster-election-delay'] === 'fast' && !header.isForced,
     };
     const denial = decideVote(view, request, nowMs, nodeTimeoutMs);
     if (denial !== null) {
@@ -31,13 +31,13 @@ export class Voter {
       // A master that died right after raising its epoch could not inform its replicas, so send the candidate an UPDATE.
       const { master } = candidate;
       if (denial.why === 'newer-owner' && master !== null && view.ownerOf(denial.slot) === master)
-        this.messenger.update(candidate, master);
+        this.messenger.sendUpdate(candidate, master);
       return;
     }
-    store.saveBinding();
+    store.saveBeforeSending();
     this.messenger.vote(candidate);
     const { master } = peerAndMaster(candidate);
-    store.whenBindingSaved(() => {
+    store.whenSafeToSend(() => {
       log.notice(`Failover auth granted to ${describeNode(candidate)} for epoch ${request.epoch}`);
       this.events.publish({
         kind: 'vote-cast',

@@ -18,7 +18,7 @@ export interface CandidateFacts {
   /** All other healthy replicas have reported their offsets since the master stopped responding. */
   readonly isRankCertain: boolean;
   /** The number of other candidates, for this master or for others that have failed, that ask for votes first. */
-  readonly queue: number;
+  readonly queuePosition: number;
   readonly currentEpoch: Epoch;
   /** The last epoch in which another candidate asked for votes. */
   readonly rivalEpoch: Epoch;
@@ -51,11 +51,11 @@ export interface Candidacy {
   /** Returns the next step. The caller calls again after each step except `wait`. */
   step(nowMs: number, facts: CandidateFacts): CandidateStep;
   /** The caller has asked for votes in this epoch. */
-  asked(epoch: Epoch, nowMs: number): void;
+  onVotesRequested(epoch: Epoch, nowMs: number): void;
   /** The caller may not request votes yet, so the next `ask` step is deferred until `untilMs`. */
-  holdBack(untilMs: number): void;
+  deferUntil(untilMs: number): void;
   /** Counts a vote. False if the vote does not belong to this attempt. */
-  voted(voter: NodeId, voterEpoch: Epoch): boolean;
+  onVote(voter: NodeId, voterEpoch: Epoch): boolean;
   /** Ends the attempt. Its votes do not count in a later one. */
   reset(): void;
 }

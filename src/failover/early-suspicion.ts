@@ -9,7 +9,7 @@
  */
 
 /** A replica's report on its link to the master. Only reports made after the refused connections marked the master as dead are used. */
-export type Testimony =
+export type ReplicaLinkReport =
   | 'linked'
   | 'lost'
   /** The replica is reachable and has not answered yet. */
@@ -26,7 +26,7 @@ export type Verdict =
 export const UNPROVEN: Verdict = { kind: 'unproven' };
 
 /** How long a replica that does not respond delays the verdict that the master is dead. */
-export const TESTIMONY_TIMEOUT_MS = 200;
+export const LINK_REPORT_TIMEOUT_MS = 200;
 /** This many early failovers within {@link CHAIN_WINDOW_MS} count as a chain of failovers. */
 export const CHAIN_LENGTH = 3;
 export const CHAIN_WINDOW_MS = 10_000;
@@ -35,16 +35,16 @@ export const CHAIN_WINDOW_MS = 10_000;
  * replicas to reach {@link CHAIN_LENGTH}.
  */
 export const YOUNG_MASTER_MS = 1000;
-const SHORTEST_QUESTION_GAP_MS = 2;
-const LONGEST_QUESTION_GAP_MS = 1000;
+const MIN_PROBE_INTERVAL_MS = 2;
+const MAX_PROBE_INTERVAL_MS = 1000;
 
 /**
  * When to probe a replica again after its response at `respondedAtMs`. The first intervals are short, because the replica may have
  * responded just before it saw its link break.
  */
-export function nextQuestionMs(evidenceSinceMs: number, answeredMs: number): number {
-  const gapMs = Math.max((answeredMs - evidenceSinceMs) / 2, SHORTEST_QUESTION_GAP_MS);
-  return answeredMs + Math.min(gapMs, LONGEST_QUESTION_GAP_MS);
+export function nextProbeMs(evidenceSinceMs: number, respondedAtMs: number): number {
+  const gapMs = Math.max((respondedAtMs - evidenceSinceMs) / 2, MIN_PROBE_INTERVAL_MS);
+  return respondedAtMs + Math.min(gapMs, MAX_PROBE_INTERVAL_MS);
 }
 
 export class EarlySuspicion {
@@ -53,7 +53,7 @@ export class EarlySuspicion {
   #reportedEvidenceMs: number | null = null;
 
   /** A master that refused connections was replaced before its timeout. */
-  noteFailover(nowMs: number): void {
+  recordFailover(nowMs: number): void {
     this.#failoversMs = [...this.#failoversMs, nowMs].slice(-CHAIN_LENGTH);
   }
 
@@ -61,16 +61,20 @@ export class EarlySuspicion {
    * @param isSuspected the master is already suspected. Only a replica with a link to it ends the suspicion, because the failover redirects
    * the replicas that reported the loss
    */
-  judge(evidenceSinceMs: number, testimonies: readonly Testimony[], isSuspected: boolean): Verdict {
-    if (testimonies.includes('linked')) return UNPROVEN;
+  evaluate(
+    evidenceSinceMs: number,
+    linkReports: readonly ReplicaLinkReport[],
+    isSuspected: boolean,
+  ): Verdict {
+    if (linkReports.includes('linked')) return UNPROVEN;
     if (isSuspected) return { kind: 'dead', fromMs: evidenceSinceMs };
-    const [lost, awaited] = [count(testimonies, 'lost'), count(testimonies, 'awaited')];
+    const [lost, awaited] = [count(linkReports, 'lost'), count(linkReports, 'awaited')];
     if (lost === 0) return UNPROVEN;
     const recent = this.#failoversMs.filter((atMs) => evidenceSinceMs - atMs < CHAIN_WINDOW_MS);
     const isYoung = recent.some((atMs) => evidenceSinceMs - atMs < YOUNG_MASTER_MS);
     if (recent.length >= CHAIN_LENGTH || (isYoung && lost + awaited === 1))
       return { kind: 'chain', failovers: recent.length };
-    return { kind: 'dead', fromMs: evidenceSinceMs + (awaited > 0 ? TESTIMONY_TIMEOUT_MS : 0) };
+    return { kind: 'dead', fromMs: evidenceSinceMs + (awaited > 0 ? LINK_REPORT_TIMEOUT_MS : 0) };
   }
 
   /** Whether to emit an event for the verdict `chain`. True only once for each series of refused connections. */
@@ -90,6 +94,6 @@ export function describeChain(failovers: number): string {
   return `the timeout applies, because ${cause}`;
 }
 
-function count(testimonies: readonly Testimony[], wanted: Testimony): number {
-  return testimonies.filter((testimony) => testimony === wanted).length;
+function count(linkReports: readonly ReplicaLinkReport[], wanted: ReplicaLinkReport): number {
+  return linkReports.filter((linkReport) => linkReport === wanted).length;
 }

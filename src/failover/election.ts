@@ -8,23 +8,23 @@
  * receives an announcement before its own turn waits for that request. If no candidate can reach a majority any more,
  * the last reply shows it, and the next attempt follows in a new epoch after a short random wait.
  *
- * election-waits.ts has the rules for how long sentinels wait for each other after a vote or a failed attempt.
+ * election-backoff.ts has the rules for how long sentinels wait for each other after a vote or a failed attempt.
  *
  * Pure: inputs and the time go in, actions come out. The election asks for votes, counts its own vote and leads only
  * when its own vote is on disk.
  */
-import { Commitment } from './commitment.js';
+import { VoteCommitment } from './vote-commitment.js';
 import type { Epoch } from './epoch.js';
-import type { ElectionAction, ElectionFacts, ElectionInput, ElectionMode } from './election-steps.js';
+import type { ElectionAction, ElectionFacts, ElectionInput, ElectionMode } from './election-types.js';
 import {
   backoffMs,
   DESYNC_MS,
   lagMs,
-  longestHoldMs,
+  maxHoldMs,
   mayRetrySoon,
   pauseAfterFailuresMs,
   retrySpreadMs,
-} from './election-waits.js';
+} from './election-backoff.js';
 import type { AbortReason, HoldReason } from './events.js';
 import type { NodeId } from './identity.js';
 import { countVotes, votesNeeded, type Ballot, type Count } from './vote-count.js';
@@ -40,7 +40,7 @@ export interface ElectionContext {
 }
 
 /** The delay between the candidacies of two sentinels that are adjacent in id order. It covers the delivery of an announcement. */
-export const STAND_SPACING_MS = 10;
+export const CANDIDACY_SPACING_MS = 10;
 /** How long a sentinel waits for the vote request of an announced candidate, whose disk may be slow. */
 export const RIVAL_REQUEST_TIMEOUT_MS = 300;
 /** A busy candidate finishes the disk write in progress and then writes its vote. Each write takes three event loop turns. */
@@ -48,7 +48,7 @@ const RIVAL_REQUEST_LAGS = 6;
 
 type Phase =
   | { readonly name: 'idle' }
-  | { readonly name: 'waiting'; readonly standAtMs: number }
+  | { readonly name: 'waiting'; readonly startAtMs: number }
   | {
       readonly name: 'recording';
       readonly epoch: Epoch;
@@ -60,7 +60,7 @@ type Phase =
       readonly epoch: Epoch;
       readonly mode: ElectionMode;
       readonly deadlineMs: number;
-      readonly answers: Map<NodeId, Vote>;
+      readonly responses: Map<NodeId, Vote>;
     }
   | { readonly name: 'leading'; readonly epoch: Epoch; readonly mode: ElectionMode };
 
@@ -81,7 +81,7 @@ export class Election {
   #backoff: Backoff | null = null;
   /** The candidate that announced itself, and how long its vote request is waited for. */
   #rival: { readonly id: NodeId; readonly untilMs: number } | null = null;
-  readonly #commitment = new Commitment();
+  readonly #commitment = new VoteCommitment();
   /** After an attempt that found no replica to promote, the next attempt waits for an eligible replica, at most until this time. */
   #awaitReplicaUntilMs = -Infinity;
   /** Failed attempts since the last success or recovery. */
@@ -119,7 +119,7 @@ export class Election {
 
   /** Whether the reply of a voter is still missing. */
   awaits(voter: NodeId): boolean {
-    return this.#phase.name === 'collecting' && !this.#phase.answers.has(voter);
+    return this.#phase.name === 'collecting' && !this.#phase.responses.has(voter);
   }
 
   /** Whether this sentinel refuses a candidate its vote for now, because it supports another one. */
@@ -133,7 +133,7 @@ export class Election {
       case 'idle':
         return this.#backoff?.untilMs ?? this.#rival?.untilMs ?? this.#holdEndMs;
       case 'waiting':
-        return this.#phase.standAtMs;
+        return this.#phase.startAtMs;
       case 'recording':
       case 'collecting':
         return this.#phase.deadlineMs;
@@ -155,23 +155,23 @@ export class Election {
 
   step(input: ElectionInput, nowMs: number, facts: ElectionFacts): ElectionAction[] {
     const actions: ElectionAction[] = [];
-    this.#take(input, nowMs, facts, actions);
+    this.#handleInput(input, nowMs, facts, actions);
     if (!facts.acting) return actions;
     let before: Phase;
     do {
       before = this.#phase;
-      this.#look(nowMs, facts, actions);
+      this.#advance(nowMs, facts, actions);
     } while (before !== this.#phase);
     return actions;
   }
 
-  #take(input: ElectionInput, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
+  #handleInput(input: ElectionInput, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     const phase = this.#phase;
     switch (input.kind) {
       case 'look':
         return;
       case 'order':
-        if (!this.inProgress) this.#stand(input.mode, nowMs, facts, actions);
+        if (!this.inProgress) this.#startCandidacy(input.mode, nowMs, facts, actions);
         return;
       case 'own-vote-recorded':
         if (phase.name === 'recording' && phase.epoch === input.epoch) this.#collect(phase, actions);
@@ -182,17 +182,17 @@ export class Election {
         }
         return;
       case 'answer':
-        if (phase.name === 'collecting' && phase.epoch === input.askedEpoch) {
+        if (phase.name === 'collecting' && phase.epoch === input.requestedEpoch) {
           // A received vote is final: a later reply cannot take it back.
-          if (phase.answers.get(input.voter)?.epoch !== phase.epoch)
-            phase.answers.set(input.voter, input.vote);
+          if (phase.responses.get(input.voter)?.epoch !== phase.epoch)
+            phase.responses.set(input.voter, input.vote);
         }
         return;
       case 'voted':
-        this.#takeOwnVote(input.candidate, input.epoch, nowMs, facts, actions);
+        this.#onVotedForRival(input.candidate, input.epoch, nowMs, facts, actions);
         return;
       case 'rival-stands':
-        this.#takeAnnouncement(input.rival, nowMs, facts, actions);
+        this.#onAnnouncement(input.rival, nowMs, facts, actions);
         return;
       case 'stood-down':
         this.#commitment.release(input.leader, input.epoch);
@@ -200,7 +200,7 @@ export class Election {
         if (this.#backoff?.leader === input.leader && input.epoch >= this.#backoff.epoch) {
           this.#awaitReplica(nowMs, facts);
           if (facts.isDurable) this.#failures++;
-          this.#retryAfterFailure(STAND_SPACING_MS, input.epoch, nowMs, facts);
+          this.#retryAfterFailure(CANDIDACY_SPACING_MS, input.epoch, nowMs, facts);
         }
         return;
       case 'leadership-failed':
@@ -217,18 +217,19 @@ export class Election {
     }
   }
 
-  #look(nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
+  #advance(nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     switch (this.#phase.name) {
       case 'idle':
         if (this.#backoff !== null && nowMs >= this.#backoff.untilMs) this.#backoff = null;
         if (nowMs >= this.#awaitReplicaUntilMs) this.#awaitReplicaUntilMs = -Infinity;
-        if (this.#rival !== null && !this.#rivalMayAsk(this.#rival, nowMs, facts)) this.#rival = null;
-        if (isMasterMissing(facts)) this.#considerStanding(nowMs, facts, actions);
+        if (this.#rival !== null && !this.#mayRivalRequestVotes(this.#rival, nowMs, facts))
+          this.#rival = null;
+        if (isMasterMissing(facts)) this.#considerCandidacy(nowMs, facts, actions);
         else this.#recover();
         return;
       case 'waiting':
         if (!isMasterMissing(facts)) this.#phase = IDLE;
-        else if (nowMs >= this.#phase.standAtMs) this.#stand('automatic', nowMs, facts, actions);
+        else if (nowMs >= this.#phase.startAtMs) this.#startCandidacy('automatic', nowMs, facts, actions);
         return;
       case 'recording':
         if (nowMs >= this.#phase.deadlineMs) this.#abort('timeout', null, nowMs, facts, actions);
@@ -241,7 +242,7 @@ export class Election {
     }
   }
 
-  #considerStanding(nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
+  #considerCandidacy(nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     if (this.#backoff !== null) {
       this.#considerBackoff(this.#backoff, nowMs, facts, actions);
       return;
@@ -260,9 +261,12 @@ export class Election {
     const before = facts.peers.filter(
       (peer) => peer.reachable && peer.protocol === 'extended' && peer.id < this.#context.self,
     );
-    if (before.length === 0) this.#stand('automatic', nowMs, facts, actions);
+    if (before.length === 0) this.#startCandidacy('automatic', nowMs, facts, actions);
     else
-      this.#phase = { name: 'waiting', standAtMs: nowMs + before.length * (STAND_SPACING_MS + lagMs(facts)) };
+      this.#phase = {
+        name: 'waiting',
+        startAtMs: nowMs + before.length * (CANDIDACY_SPACING_MS + lagMs(facts)),
+      };
   }
 
   /** Reports the backoff once, and ends it when the leader that this sentinel waits for is dead. */
@@ -270,7 +274,7 @@ export class Election {
     if (backoff.leader !== null && mayRetrySoon(facts)) {
       const leader = facts.peers.find((peer) => peer.id === backoff.leader);
       if (leader === undefined || leader.suspected) {
-        this.#retryWithin(STAND_SPACING_MS, backoff.epoch, nowMs);
+        this.#retryWithin(CANDIDACY_SPACING_MS, backoff.epoch, nowMs);
         return;
       }
     }
@@ -287,16 +291,16 @@ export class Election {
   }
 
   #hold(reason: HoldReason, actions: ElectionAction[]): void {
-    const told = holdKey(reason);
-    if (told === this.#publishedHold) return;
-    this.#publishedHold = told;
+    const key = holdKey(reason);
+    if (key === this.#publishedHold) return;
+    this.#publishedHold = key;
     actions.push({ do: 'report', occurrence: { kind: 'held-back', reason } });
   }
 
-  #stand(mode: ElectionMode, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
+  #startCandidacy(mode: ElectionMode, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     const { ledger, self, subject } = this.#context;
     const epochBefore = ledger.currentEpoch;
-    const epoch = ledger.stand(subject, self, mode === 'automatic' ? facts.sharedEpoch : null);
+    const epoch = ledger.startCandidacy(subject, self, mode === 'automatic' ? facts.sharedEpoch : null);
     if (epoch === null) {
       this.#phase = IDLE;
       this.#hold({ cause: 'epochs-exhausted' }, actions);
@@ -339,7 +343,7 @@ export class Election {
       this.#lead(epoch, mode, actions);
       return;
     }
-    this.#phase = { name: 'collecting', epoch, mode, deadlineMs, answers: new Map() };
+    this.#phase = { name: 'collecting', epoch, mode, deadlineMs, responses: new Map() };
     actions.push({ do: 'request-votes', epoch });
   }
 
@@ -349,7 +353,7 @@ export class Election {
     const { outcome, rival } = this.#tally(facts);
     switch (outcome) {
       case 'won':
-        this.#commitment.toOwnLead(nowMs);
+        this.#commitment.toSelf(nowMs);
         this.#lead(phase.epoch, phase.mode, actions);
         return;
       case 'open':
@@ -372,7 +376,7 @@ export class Election {
       // If a retry is far away, the current attempt also waits for unreachable voters.
       const waitForAll = !mayRetrySoon(facts);
       for (const peer of facts.peers) {
-        const vote = this.#phase.answers.get(peer.id);
+        const vote = this.#phase.responses.get(peer.id);
         if (vote === undefined) ballots.push(peer.reachable || waitForAll ? 'open' : 'spent');
         else if (vote.epoch === this.#phase.epoch && vote.candidate !== null)
           ballots.push({ cast: vote.candidate });
@@ -393,7 +397,7 @@ export class Election {
   /**
    * Handles the announced candidacy of another sentinel. Of two candidates that have just started, the one with the greater id gives up.
    */
-  #takeAnnouncement(rival: NodeId, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
+  #onAnnouncement(rival: NodeId, nowMs: number, facts: ElectionFacts, actions: ElectionAction[]): void {
     const phase = this.#phase;
     if (phase.name === 'leading' || phase.name === 'collecting') return;
     if (phase.name === 'recording') {
@@ -412,7 +416,7 @@ export class Election {
   }
 
   /** Whether the vote request of an announced candidate can still arrive. */
-  #rivalMayAsk(
+  #mayRivalRequestVotes(
     rival: { readonly id: NodeId; readonly untilMs: number },
     nowMs: number,
     facts: ElectionFacts,
@@ -422,7 +426,7 @@ export class Election {
   }
 
   /** This sentinel voted for another candidate, so it ends its own attempt unless it leads already. */
-  #takeOwnVote(
+  #onVotedForRival(
     candidate: NodeId,
     epoch: Epoch,
     nowMs: number,
@@ -474,7 +478,7 @@ export class Election {
   }
 
   #awaitReplica(nowMs: number, facts: ElectionFacts): void {
-    this.#awaitReplicaUntilMs = nowMs + longestHoldMs(facts);
+    this.#awaitReplicaUntilMs = nowMs + maxHoldMs(facts);
   }
 
   /** When this sentinel stops waiting for a replica that can be promoted; null if the wait has no deadline. */

@@ -21,22 +21,22 @@ import type { NodeId } from './identity.js';
 /** The time for a replica with more data to win its election. If it runs Redis, it asks after 1.1 s at the latest. */
 const RANK_DELAY_MS = 1200;
 /** Bounds of the time slot of one candidate in the queue: a round trip and two disk writes. */
-const SHORTEST_TURN_MS = 50;
-const LONGEST_TURN_MS = 250;
+const MIN_QUEUE_SLOT_MS = 50;
+const MAX_QUEUE_SLOT_MS = 250;
 /** The number of vote requests in one epoch. The request is repeated because a vote may have been lost. */
 const REQUESTS_PER_EPOCH = 3;
 
 interface Attempt {
   readonly startedMs: number;
   /** The caller may not request votes before this time. */
-  heldBackUntilMs: number;
+  deferredUntilMs: number;
   /** When the time slot of the candidate at the head of the queue began. */
-  turnSinceMs: number;
-  queue: number;
+  slotStartMs: number;
+  queuePosition: number;
   /** The last epoch in which somebody asked for votes. */
   seenEpoch: Epoch;
   /** The time of the last request. */
-  askedMs: number;
+  requestedAtMs: number;
   /** Jitter that separates candidates that do not know of each other. */
   randomMs: number;
   requests: number;
@@ -46,11 +46,11 @@ interface Attempt {
 export class FastCandidacy implements Candidacy {
   #attempt: Attempt | null = null;
   readonly #ballot = new Ballot();
-  readonly #draw: (bound: number) => number;
+  readonly #randomInteger: (bound: number) => number;
 
   /** @param randomInteger returns a uniformly distributed integer in [0, bound) */
-  constructor(draw: (bound: number) => number) {
-    this.#draw = draw;
+  constructor(randomInteger: (bound: number) => number) {
+    this.#randomInteger = randomInteger;
   }
 
   get voters(): ReadonlySet<NodeId> {
@@ -66,37 +66,41 @@ export class FastCandidacy implements Candidacy {
     if (attempt === null) return this.#begin(nowMs, facts);
     this.#followQueue(attempt, nowMs, facts);
     const { epoch, voters } = this.#ballot;
-    const permittedMs = Math.max(attempt.heldBackUntilMs, attempt.turnSinceMs + facts.queue * turnMs(facts));
+    const permittedMs = Math.max(
+      attempt.deferredUntilMs,
+      attempt.slotStartMs + facts.queuePosition * queueSlotMs(facts),
+    );
     if (epoch === null) {
-      const dueMs = Math.max(permittedMs, attempt.startedMs + placeDelayMs(facts));
+      const dueMs = Math.max(permittedMs, attempt.startedMs + rankDelayMs(facts));
       return nowMs < dueMs ? { kind: 'wait', untilMs: dueMs, why: 'delay' } : { kind: 'ask' };
     }
     if (voters.size >= facts.votesNeeded) return { kind: 'won', epoch, votes: voters.size };
     // After the victory of another candidate in this epoch no more votes can come.
-    const votesMs = facts.wonEpoch === epoch ? 0 : attempt.askedMs + patienceMs(attempt, epoch, facts);
-    const againMs = Math.max(permittedMs, votesMs);
-    if (nowMs < againMs) return { kind: 'wait', untilMs: againMs, why: 'votes' };
+    const votesMs =
+      facts.wonEpoch === epoch ? 0 : attempt.requestedAtMs + voteTimeoutMs(attempt, epoch, facts);
+    const retryAtMs = Math.max(permittedMs, votesMs);
+    if (nowMs < retryAtMs) return { kind: 'wait', untilMs: retryAtMs, why: 'votes' };
     // The votes that are missing in this epoch may have gone to a rival.
     const isContested = facts.rivalEpoch === epoch || facts.wonEpoch === epoch;
     const isOpen = facts.currentEpoch === epoch && attempt.requestsInEpoch < REQUESTS_PER_EPOCH;
     return isOpen && !isContested ? { kind: 'repeat', epoch } : { kind: 'ask' };
   }
 
-  asked(epoch: Epoch, nowMs: number): void {
+  onVotesRequested(epoch: Epoch, nowMs: number): void {
     const attempt = this.#attempt;
     if (attempt === null) return;
     attempt.requests++;
     attempt.requestsInEpoch = epoch === this.#ballot.epoch ? attempt.requestsInEpoch + 1 : 1;
-    attempt.askedMs = nowMs;
-    attempt.randomMs = this.#draw(SHORTEST_TURN_MS);
+    attempt.requestedAtMs = nowMs;
+    attempt.randomMs = this.#randomInteger(MIN_QUEUE_SLOT_MS);
     this.#ballot.open(epoch);
   }
 
-  holdBack(untilMs: number): void {
-    if (this.#attempt !== null) this.#attempt.heldBackUntilMs = untilMs;
+  deferUntil(untilMs: number): void {
+    if (this.#attempt !== null) this.#attempt.deferredUntilMs = untilMs;
   }
 
-  voted(voter: NodeId, voterEpoch: Epoch): boolean {
+  onVote(voter: NodeId, voterEpoch: Epoch): boolean {
     return this.#ballot.add(voter, voterEpoch);
   }
 
@@ -108,45 +112,45 @@ export class FastCandidacy implements Candidacy {
   #begin(nowMs: number, facts: CandidateFacts): CandidateStep {
     this.#attempt = {
       startedMs: nowMs,
-      heldBackUntilMs: 0,
-      turnSinceMs: nowMs,
-      queue: facts.queue,
+      deferredUntilMs: 0,
+      slotStartMs: nowMs,
+      queuePosition: facts.queuePosition,
       seenEpoch: facts.currentEpoch,
-      askedMs: 0,
+      requestedAtMs: 0,
       randomMs: 0,
       requests: 0,
       requestsInEpoch: 0,
     };
     this.#ballot.clear();
-    const delayMs = Math.max(placeDelayMs(facts), facts.queue * turnMs(facts));
+    const delayMs = Math.max(rankDelayMs(facts), facts.queuePosition * queueSlotMs(facts));
     return { kind: 'scheduled', delayMs, rank: facts.rank };
   }
 
   /** Restarts the wait in the queue when another candidate has won or has just requested votes. */
-  #followQueue(attempt: Attempt, nowMs: number, { queue, currentEpoch }: CandidateFacts): void {
-    if (queue === attempt.queue && currentEpoch === attempt.seenEpoch) return;
-    attempt.queue = queue;
+  #followQueue(attempt: Attempt, nowMs: number, { queuePosition, currentEpoch }: CandidateFacts): void {
+    if (queuePosition === attempt.queuePosition && currentEpoch === attempt.seenEpoch) return;
+    attempt.queuePosition = queuePosition;
     attempt.seenEpoch = currentEpoch;
-    attempt.turnSinceMs = nowMs;
+    attempt.slotStartMs = nowMs;
   }
 }
 
 /** How long the last request waits for votes. */
-function patienceMs({ requests, randomMs }: Attempt, epoch: Epoch, facts: CandidateFacts): number {
+function voteTimeoutMs({ requests, randomMs }: Attempt, epoch: Epoch, facts: CandidateFacts): number {
   const boundMs = 2 * facts.nodeTimeoutMs + 1;
-  const doubledMs = turnMs(facts) * 2 ** (requests - 1);
-  const longestMs = Math.min(doubledMs, boundMs);
+  const doubledMs = queueSlotMs(facts) * 2 ** (requests - 1);
+  const cappedMs = Math.min(doubledMs, boundMs);
   const hasRival = facts.currentEpoch !== epoch || facts.rivalEpoch === epoch;
   const spreadMs =
-    hasRival && doubledMs >= boundMs ? Math.floor((boundMs * randomMs) / SHORTEST_TURN_MS) : randomMs;
-  return (facts.betterRivalEpoch >= epoch ? 2 * boundMs : longestMs) + placeDelayMs(facts) + spreadMs;
+    hasRival && doubledMs >= boundMs ? Math.floor((boundMs * randomMs) / MIN_QUEUE_SLOT_MS) : randomMs;
+  return (facts.betterRivalEpoch >= epoch ? 2 * boundMs : cappedMs) + rankDelayMs(facts) + spreadMs;
 }
 
 /** The head start of replicas that have more data or have not reported their offset. */
-function placeDelayMs(facts: CandidateFacts): number {
-  return facts.rank * RANK_DELAY_MS + (facts.isRankCertain ? 0 : turnMs(facts));
+function rankDelayMs(facts: CandidateFacts): number {
+  return facts.rank * RANK_DELAY_MS + (facts.isRankCertain ? 0 : queueSlotMs(facts));
 }
 
-function turnMs({ nodeTimeoutMs }: CandidateFacts): number {
-  return Math.min(Math.max(Math.floor(nodeTimeoutMs / 10), SHORTEST_TURN_MS), LONGEST_TURN_MS);
+function queueSlotMs({ nodeTimeoutMs }: CandidateFacts): number {
+  return Math.min(Math.max(Math.floor(nodeTimeoutMs / 10), MIN_QUEUE_SLOT_MS), MAX_QUEUE_SLOT_MS);
 }

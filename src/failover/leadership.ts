@@ -16,17 +16,17 @@
  * Pure: facts and the time go in, actions come out.
  */
 import type { Epoch } from './epoch.js';
-import { describeChoice } from './history.js';
+import { describeChoice } from './failover-history.js';
 import type { AbortReason, LeaderStage } from './events.js';
 import {
-  HAS_TAKEN_OVER,
+  ALREADY_MASTER_REASON,
   type LeadershipAction,
   type LeadershipFacts,
   type LeadershipInput,
-  type LedReplica,
-  type Succession,
-} from './leadership-steps.js';
-import { Reconfigurations } from './reconfigurations.js';
+  type ObservedReplica,
+  type PromotionMethod,
+} from './leadership-types.js';
+import { Reconfigurations } from './replica-reconfiguration.js';
 import { compareReplicas, rankReplicas, type EligibilityLimits } from './replica-ranking.js';
 import { catchUpMs, drainTimeoutMs, silenceLimitMs } from './switchover-timeouts.js';
 
@@ -84,14 +84,14 @@ type Stage =
 
 export class Leadership {
   readonly epoch: Epoch;
-  #succession: Exclude<Succession, 'planned-hand-over'>;
+  #method: Exclude<PromotionMethod, 'planned-switchover'>;
   readonly #isPlanned: boolean;
   #isFenced = false;
   /** Replica selection only considers INFO replies from this time on. */
   #freshSinceMs: number;
   #choices = 0;
   /** Durable groups: whether the replicas have been redirected to the new master, and whether that master has saved its role. */
-  #hasGathered = false;
+  #hasRedirectedReplicas = false;
   #isRoleSaved = false;
   /** The servers of a non-durable group have swapped roles without this sentinel. */
   #isAdopted = false;
@@ -99,10 +99,10 @@ export class Leadership {
   readonly #reconfigurations = new Reconfigurations();
 
   /** @param freshSinceMs when the failure was agreed upon or the failover requested; older INFO is ignored */
-  constructor(epoch: Epoch, nowMs: number, freshSinceMs: number, succession: Succession) {
+  constructor(epoch: Epoch, nowMs: number, freshSinceMs: number, method: PromotionMethod) {
     this.epoch = epoch;
-    this.#isPlanned = succession === 'planned-hand-over';
-    this.#succession = succession === 'planned-hand-over' ? 'hand-over' : succession;
+    this.#isPlanned = method === 'planned-switchover';
+    this.#method = method === 'planned-switchover' ? 'switchover' : method;
     this.#freshSinceMs = freshSinceMs;
     this.#stage = { name: 'selecting', sinceMs: nowMs, refused: null };
   }
@@ -117,12 +117,12 @@ export class Leadership {
   }
 
   get acceptsLoss(): boolean {
-    return this.#succession === 'lossy-promotion';
+    return this.#method === 'lossy-promotion';
   }
 
   /** The master has been sent FAILOVER, which has not ended yet. */
   get isMasterPaused(): boolean {
-    return this.#succession === 'hand-over' && this.#stage.name === 'awaiting-promotion';
+    return this.#method === 'switchover' && this.#stage.name === 'awaiting-promotion';
   }
 
   /** The chosen replica; null before the choice. */
@@ -188,23 +188,28 @@ export class Leadership {
 
   step(input: LeadershipInput, nowMs: number, facts: LeadershipFacts): LeadershipAction[] {
     const actions: LeadershipAction[] = [];
-    this.#take(input, nowMs, facts, actions);
+    this.#handleInput(input, nowMs, facts, actions);
     if (!facts.acting) return actions;
     let before: Stage;
     do {
       before = this.#stage;
-      this.#look(nowMs, facts, actions);
+      this.#advance(nowMs, facts, actions);
     } while (before !== this.#stage);
     return actions;
   }
 
-  #take(input: LeadershipInput, nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
+  #handleInput(
+    input: LeadershipInput,
+    nowMs: number,
+    facts: LeadershipFacts,
+    actions: LeadershipAction[],
+  ): void {
     const stage = this.#stage;
     switch (input.kind) {
       case 'look':
         return;
       case 'master-refused':
-        this.#takeRefusal(input, nowMs, facts, actions);
+        this.#onMasterRefusal(input, nowMs, facts, actions);
         return;
       case 'master-fenced':
         if (stage.name === 'draining') this.#stage = { ...stage, offset: input.offset };
@@ -228,8 +233,8 @@ export class Leadership {
           entered('reconfiguring', stage.replica),
           { do: 'advertise', replica: stage.replica },
         );
-        if (this.#succession === 'hand-over' || this.#isAdopted)
-          actions.push({ do: 'complete-hand-over', replica: stage.replica });
+        if (this.#method === 'switchover' || this.#isAdopted)
+          actions.push({ do: 'complete-switchover', replica: stage.replica });
         else if (!facts.limits.membersOnly)
           actions.push({ do: 'demote-master', to: stage.replica, isFenced: this.#isFenced });
         return;
@@ -239,17 +244,14 @@ export class Leadership {
     }
   }
 
-  #takeRefusal(
+  #onMasterRefusal(
     { text, isUnavailable }: Extract<LeadershipInput, { kind: 'master-refused' }>,
     nowMs: number,
     facts: LeadershipFacts,
     actions: LeadershipAction[],
   ): void {
     const stage = this.#stage;
-    if (
-      this.#succession !== 'hand-over' ||
-      (stage.name !== 'awaiting-promotion' && stage.name !== 'draining')
-    )
+    if (this.#method !== 'switchover' || (stage.name !== 'awaiting-promotion' && stage.name !== 'draining'))
       return;
     this.#isFenced = false;
     // In a durable group a direct promotion loses no write either, so it can replace the switchover.
@@ -265,19 +267,19 @@ export class Leadership {
   }
 
   #promoteInstead(nowMs: number, actions: LeadershipAction[]): void {
-    this.#succession = 'promotion';
+    this.#method = 'promotion';
     this.#chooseAgain(null, nowMs, actions);
   }
 
-  #look(nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
+  #advance(nowMs: number, facts: LeadershipFacts, actions: LeadershipAction[]): void {
     const stage = this.#stage;
     const mayForce = this.#isPlanned || facts.limits.membersOnly;
     if (mayForce && this.#awaitsMaster && facts.masterSilentMs >= silenceLimitMs(facts)) {
-      if (this.isMasterPaused) actions.push({ do: 'cancel-hand-over' });
+      if (this.isMasterPaused) actions.push({ do: 'cancel-switchover' });
       this.#promoteInstead(nowMs, actions);
       return;
     }
-    if (this.#succession === 'hand-over' && stage.name === 'awaiting-promotion' && facts.isMasterClosed) {
+    if (this.#method === 'switchover' && stage.name === 'awaiting-promotion' && facts.isMasterClosed) {
       // The master died just before or after the switchover command. The group's election preserves its writes.
       this.#promoteInstead(nowMs, actions);
       return;
@@ -296,7 +298,7 @@ export class Leadership {
         this.#awaitPromotion(stage, nowMs, facts, actions);
         return;
       case 'recording':
-        if (facts.limits.membersOnly) this.#gather(stage.replica, facts, actions);
+        if (facts.limits.membersOnly) this.#redirectFirstReplicas(stage.replica, facts, actions);
         if (stage.retryAtMs !== null && nowMs >= stage.retryAtMs)
           this.#record(stage.replica, stage.sinceMs, actions);
         return;
@@ -310,7 +312,7 @@ export class Leadership {
 
   get #awaitsMaster(): boolean {
     return (
-      this.#succession === 'hand-over' && !['recording', 'reconfiguring', 'over'].includes(this.#stage.name)
+      this.#method === 'switchover' && !['recording', 'reconfiguring', 'over'].includes(this.#stage.name)
     );
   }
 
@@ -322,7 +324,7 @@ export class Leadership {
   ): void {
     const replica = facts.replicas.find(({ name }) => name === stage.replica);
     if (replica !== undefined && stage.offset !== null && replica.offset >= stage.offset) {
-      this.#succession = 'promotion';
+      this.#method = 'promotion';
       this.#stage = { name: 'sending-promotion', sinceMs: nowMs, replica: stage.replica };
     } else if (nowMs >= stage.sinceMs + drainTimeoutMs(facts, this.#isPlanned, stage.offset !== null)) {
       this.#abort({ cause: 'promotion-failed', why: 'timeout', text: NOT_CAUGHT_UP }, actions);
@@ -334,7 +336,7 @@ export class Leadership {
       ...facts.limits,
       membersOnly: facts.limits.membersOnly && !this.acceptsLoss,
       maxMasterLinkDownMs: this.acceptsLoss ? Infinity : facts.limits.maxMasterLinkDownMs,
-      isDataAwaited: facts.limits.isDataAwaited ?? this.#succession === 'hand-over',
+      isDataAwaited: facts.limits.isDataAwaited ?? this.#method === 'switchover',
       maxInfoAgeMs: Math.min(facts.limits.maxInfoAgeMs, Math.max(0, nowMs - this.#freshSinceMs)),
     };
   }
@@ -356,7 +358,7 @@ export class Leadership {
     const limits = this.#limits(nowMs, facts);
     if (successor !== undefined && (successor.infoAgeMs ?? Infinity) <= limits.maxInfoAgeMs) {
       this.#isAdopted = !facts.limits.membersOnly;
-      const reasons = this.#isAdopted ? { reasons: HAS_TAKEN_OVER } : {};
+      const reasons = this.#isAdopted ? { reasons: ALREADY_MASTER_REASON } : {};
       actions.push({
         do: 'report',
         occurrence: { kind: 'replica-chosen', replica: successor.name, ...reasons },
@@ -364,7 +366,7 @@ export class Leadership {
       this.#record(successor.name, nowMs, actions);
       return;
     }
-    if (this.#succession === 'adoption') {
+    if (this.#method === 'adoption') {
       if (successor !== undefined && nowMs < stage.sinceMs + ANY_REPORT_TIMEOUT_MS) return;
       this.#abortRefused('no replica leads the group any more', actions);
       return;
@@ -372,7 +374,7 @@ export class Leadership {
     const { ranked, refused } = rankReplicas(facts.replicas, limits);
     // In a switchover, only a replica with a link to the master can catch up.
     const best =
-      this.#succession === 'hand-over' && !limits.membersOnly
+      this.#method === 'switchover' && !limits.membersOnly
         ? ranked.find(({ masterLinkUp }) => masterLinkUp)
         : ranked.at(0);
     // A replica also looks silent if this sentinel was too busy to query it. Waiting for its reply is cheaper than another election.
@@ -380,9 +382,9 @@ export class Leadership {
       ({ refusal }) => refusal.kind === 'stale-info' || (refusal.kind === 'silent' && best === undefined),
     );
     // Before a switchover the master still serves, and the late replica may be the one that the operator wants.
-    const isUrgent = best !== undefined && this.#succession !== 'hand-over';
-    const patienceMs = isUrgent ? FRESH_REPORT_TIMEOUT_MS : ANY_REPORT_TIMEOUT_MS;
-    if (awaited && nowMs < stage.sinceMs + patienceMs) return;
+    const isUrgent = best !== undefined && this.#method !== 'switchover';
+    const waitMs = isUrgent ? FRESH_REPORT_TIMEOUT_MS : ANY_REPORT_TIMEOUT_MS;
+    if (awaited && nowMs < stage.sinceMs + waitMs) return;
     if (best === undefined && ranked.length > 0) {
       // A replica may just be connecting, and a silent master may turn out to have failed.
       if (
@@ -433,8 +435,12 @@ export class Leadership {
       sentAtReport: replica.reportNumber,
     };
     actions.push(
-      this.#succession === 'hand-over'
-        ? { do: 'hand-over', replica: stage.replica, timeoutMs: Math.ceil(catchUpMs(facts, this.#isPlanned)) }
+      this.#method === 'switchover'
+        ? {
+            do: 'switchover',
+            replica: stage.replica,
+            timeoutMs: Math.ceil(catchUpMs(facts, this.#isPlanned)),
+          }
         : {
             do: 'promote',
             replica: stage.replica,
@@ -459,17 +465,17 @@ export class Leadership {
   }
 
   #abortIfPromotionFailed(
-    replica: LedReplica | undefined,
+    replica: ObservedReplica | undefined,
     sinceMs: number,
     nowMs: number,
     facts: LeadershipFacts,
     actions: LeadershipAction[],
   ): boolean {
-    if (replica === undefined || (replica.suspected && !this.#isAskingMembers(replica))) {
+    if (replica === undefined || (replica.suspected && !this.#isPollingMembers(replica))) {
       this.#abort({ cause: 'promotion-failed', why: 'down', text: 'the replica is down' }, actions);
       return true;
     }
-    if (this.#succession === 'hand-over' && facts.isMasterLost) {
+    if (this.#method === 'switchover' && facts.isMasterLost) {
       this.#abort({ cause: 'promotion-failed', why: 'down', text: 'the master is down' }, actions);
       return true;
     }
@@ -487,22 +493,26 @@ export class Leadership {
     return false;
   }
 
-  #isAskingMembers({ durable, connected }: LedReplica): boolean {
+  #isPollingMembers({ durable, connected }: ObservedReplica): boolean {
     return this.#stage.name === 'awaiting-promotion' && durable !== null && connected;
   }
 
   #promotionTimeoutMs(facts: LeadershipFacts): number {
     const { failoverTimeoutMs, limits } = facts;
-    if (this.#isPlanned && this.#succession === 'hand-over')
+    if (this.#isPlanned && this.#method === 'switchover')
       return catchUpMs(facts, this.#isPlanned) + silenceLimitMs(facts);
-    return limits.membersOnly && this.#succession !== 'hand-over'
+    return limits.membersOnly && this.#method !== 'switchover'
       ? Math.min(failoverTimeoutMs, DURABLE_PROMOTION_TIMEOUT_MS)
       : failoverTimeoutMs;
   }
 
-  #gather(promoted: string, { replicas, parallelSyncs }: LeadershipFacts, actions: LeadershipAction[]): void {
-    if (this.#hasGathered) return;
-    this.#hasGathered = true;
+  #redirectFirstReplicas(
+    promoted: string,
+    { replicas, parallelSyncs }: LeadershipFacts,
+    actions: LeadershipAction[],
+  ): void {
+    if (this.#hasRedirectedReplicas) return;
+    this.#hasRedirectedReplicas = true;
     const others = replicas.filter(
       ({ name, connected, suspected }) => name !== promoted && connected && !suspected,
     );
@@ -544,7 +554,7 @@ export class Leadership {
       actions.push({ do: 'report', occurrence: { kind: 'ended', timedOut: true } });
     }
     actions.push({ do: 'report', occurrence: { kind: 'ended', timedOut: false } });
-    if (timedOut) this.#reconfigurations.orderRest(promoted, unfinished, actions);
+    if (timedOut) this.#reconfigurations.reconfigureRemaining(promoted, unfinished, actions);
     actions.push({ do: 'switch', replica: promoted });
   }
 
@@ -553,7 +563,7 @@ export class Leadership {
   }
 
   #abort(reason: AbortReason, actions: LeadershipAction[]): void {
-    if (this.isMasterPaused) actions.push({ do: 'cancel-hand-over' });
+    if (this.isMasterPaused) actions.push({ do: 'cancel-switchover' });
     if (this.#isFenced) actions.push({ do: 'unfence' });
     this.#stage = { name: 'over' };
     actions.push(

@@ -13,7 +13,7 @@
  * @param reachable those of them that respond, and itself
  */
 import { majorityOf } from './vote-count.js';
-export function countLeftOver(known: number, reachable: number, quorum: number): number {
+export function countStaleSentinels(known: number, reachable: number, quorum: number): number {
   const running = 2 * quorum - 1;
   // The quorum is not a majority of the running sentinels, so it gives no upper bound on their number.
   if (reachable > running) return 0;

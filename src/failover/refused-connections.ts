@@ -38,13 +38,13 @@ export class RefusedConnections {
   }
 
   /** The peer has replied, so the link works. */
-  answered(): void {
+  onReply(): void {
     this.#losses = 0;
-    this.accepted();
+    this.onAccepted();
   }
 
   /** The peer's port has accepted a connection. */
-  accepted(): void {
+  onAccepted(): void {
     this.#refusals = 0;
     this.#sinceMs = null;
   }
@@ -52,7 +52,7 @@ export class RefusedConnections {
   /**
    * A connection has broken, or an attempt has failed. A peer that is considered dead stays so, because its machine may be removed next.
    */
-  lost(nowMs: number, isRefused: boolean): void {
+  onConnectionLost(nowMs: number, isRefused: boolean): void {
     if (this.#losses === null || this.#sinceMs !== null) return;
     this.#losses++;
     this.#refusals = isRefused ? this.#refusals + 1 : 0;
@@ -62,6 +62,6 @@ export class RefusedConnections {
   /** Resets the state as for a new peer, because the link now leads to another address. */
   restart(): void {
     this.#losses = null;
-    this.accepted();
+    this.onAccepted();
   }
 }

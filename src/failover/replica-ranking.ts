@@ -6,11 +6,11 @@
  *
  * Pure: facts and limits in, ranking and refusals out. A failover and `SENTINEL RANKING` use the same function.
  */
-import { compareHistories, type HistoryPosition } from './durable/history.js';
+import { compareHistories, type HistoryPosition } from './durable/history-position.js';
 import type { Term } from './durable/term.js';
 
 /** The data of a server in durable mode, as INFO describes them. */
-export interface DurableData {
+export interface DurableReplicaInfo {
   /** The server is a member of the durable group, and has the writes that it has acknowledged. */
   readonly isMember: boolean;
   /** The server cannot write its group file or its AOF, so it would refuse a promotion. */
@@ -36,7 +36,7 @@ export interface ReplicaFacts {
   /** The replica is in the zone in which the operator prefers the master to be. */
   readonly isInPreferredZone: boolean;
   /** The election penalty (`durable-handicap`): lower is better. Sentinels do not know it. */
-  readonly handicap?: number;
+  readonly electionPenalty?: number;
   /** How many bytes of the replication stream the replica has processed. */
   readonly offset: bigint;
   readonly suspected: boolean;
@@ -55,7 +55,7 @@ export interface ReplicaFacts {
   /** The error with which the replica recently refused a promotion; null if it has not. */
   readonly promotionRefused: string | null;
   /** Null if the server is not in durable mode. */
-  readonly durable: DurableData | null;
+  readonly durable: DurableReplicaInfo | null;
 }
 
 export interface EligibilityLimits {
@@ -125,9 +125,9 @@ export function rankReplicas<Facts extends ReplicaFacts>(
  * The rank of a Redis Cluster replica among those of its master: the number of replicas with more data. Equal offsets
  * give equal ranks; the random delay decides between them.
  */
-export function rankByOffset(own: number, others: Iterable<number>): number {
+export function rankByOffset(localOffset: number, others: Iterable<number>): number {
   let ahead = 0;
-  for (const offset of others) if (offset > own) ahead++;
+  for (const offset of others) if (offset > localOffset) ahead++;
   return ahead;
 }
 
@@ -192,7 +192,7 @@ export function compareReplicas(a: ReplicaFacts, b: ReplicaFacts, isDataAwaited 
       compareHistories(historyOf(b, bTerm), historyOf(a, aTerm)) ||
       a.priority - b.priority ||
       compareZones(a, b) ||
-      (a.handicap ?? 0) - (b.handicap ?? 0) ||
+      (a.electionPenalty ?? 0) - (b.electionPenalty ?? 0) ||
       compareIdentities(a, b)
     );
   }

@@ -2,7 +2,7 @@
 
 export const STALL_FILE = 'stalled-command';
 /** The heartbeat file, which keeps changing while the server runs one command, or replays writes, without interruption. */
-export const PULSE_FILE = 'replay-pulse';
+export const HEARTBEAT_FILE = 'replay-pulse';
 
 export interface StalledCommand {
   /** In lower case, as `name` or `name|subcommand`. */
@@ -27,7 +27,7 @@ export function parseStall(text: string): StalledCommand | null {
     : { ...stalled, digest: Number(match[4]), family: Number(match[5]) };
 }
 
-export interface WorkPulse {
+export interface WorkHeartbeat {
   /** Distinguishes consecutive commands. */
   readonly work: number;
   /** How long the work has run, excluding any time for which the process was frozen. */
@@ -35,7 +35,7 @@ export interface WorkPulse {
 }
 
 /** Null for a file that is still being written. */
-export function parsePulse(text: string): WorkPulse | null {
+export function parseWorkHeartbeat(text: string): WorkHeartbeat | null {
   const match = /^([0-9]{1,10}) ([0-9]{1,15})\n$/.exec(text);
   return match === null ? null : { work: Number(match[1]), elapsedMs: Number(match[2]) };
 }

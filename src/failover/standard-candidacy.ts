@@ -12,7 +12,7 @@ const FIXED_DELAY_MS = 500;
 const RANDOM_DELAY_MS = 500;
 const RANK_DELAY_MS = 1000;
 /** The vote timeout is twice the node timeout, and at least this long. */
-const SHORTEST_AUTH_TIMEOUT_MS = 2000;
+const MIN_AUTH_TIMEOUT_MS = 2000;
 
 interface Attempt {
   dueMs: number;
@@ -22,11 +22,11 @@ interface Attempt {
 export class StandardCandidacy implements Candidacy {
   #attempt: Attempt | null = null;
   readonly #ballot = new Ballot();
-  readonly #draw: (bound: number) => number;
+  readonly #randomInteger: (bound: number) => number;
 
   /** @param randomInteger returns a uniformly distributed integer in [0, bound) */
-  constructor(draw: (bound: number) => number) {
-    this.#draw = draw;
+  constructor(randomInteger: (bound: number) => number) {
+    this.#randomInteger = randomInteger;
   }
 
   get voters(): ReadonlySet<NodeId> {
@@ -38,7 +38,7 @@ export class StandardCandidacy implements Candidacy {
   }
 
   step(nowMs: number, facts: CandidateFacts): CandidateStep {
-    const authTimeoutMs = Math.max(2 * facts.nodeTimeoutMs, SHORTEST_AUTH_TIMEOUT_MS);
+    const authTimeoutMs = Math.max(2 * facts.nodeTimeoutMs, MIN_AUTH_TIMEOUT_MS);
     const attempt = this.#attempt;
     if (attempt === null || nowMs > attempt.dueMs + 2 * authTimeoutMs) return this.#schedule(nowMs, facts);
     const { epoch, voters } = this.#ballot;
@@ -56,15 +56,15 @@ export class StandardCandidacy implements Candidacy {
     return { kind: 'wait', untilMs: attempt.dueMs + authTimeoutMs + 1, why: 'votes' };
   }
 
-  asked(epoch: Epoch): void {
+  onVotesRequested(epoch: Epoch): void {
     if (this.#attempt !== null) this.#ballot.open(epoch);
   }
 
-  holdBack(untilMs: number): void {
+  deferUntil(untilMs: number): void {
     if (this.#attempt !== null) this.#attempt.dueMs = untilMs;
   }
 
-  voted(voter: NodeId, voterEpoch: Epoch): boolean {
+  onVote(voter: NodeId, voterEpoch: Epoch): boolean {
     return this.#ballot.add(voter, voterEpoch);
   }
 
@@ -74,10 +74,12 @@ export class StandardCandidacy implements Candidacy {
   }
 
   #schedule(nowMs: number, { isManual, rank }: CandidateFacts): CandidateStep {
-    const delayMs = isManual ? 0 : FIXED_DELAY_MS + this.#draw(RANDOM_DELAY_MS) + rank * RANK_DELAY_MS;
-    const standing = isManual ? 0 : rank;
-    this.#attempt = { dueMs: nowMs + delayMs, rank: standing };
+    const delayMs = isManual
+      ? 0
+      : FIXED_DELAY_MS + this.#randomInteger(RANDOM_DELAY_MS) + rank * RANK_DELAY_MS;
+    const effectiveRank = isManual ? 0 : rank;
+    this.#attempt = { dueMs: nowMs + delayMs, rank: effectiveRank };
     this.#ballot.clear();
-    return { kind: 'scheduled', delayMs, rank: standing };
+    return { kind: 'scheduled', delayMs, rank: effectiveRank };
   }
 }

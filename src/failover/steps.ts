@@ -18,7 +18,7 @@ export type StepKind =
   | 'other';
 
 /** Formats hold and abort reasons, which Sentinel and Cluster phrase differently. */
-export interface Wording {
+export interface ReasonFormatter {
   hold(reason: HoldReason): string;
   abort(reason: AbortReason): string;
 }
@@ -31,88 +31,94 @@ export interface StepRule<Kind extends StepKind = StepKind> {
    * (operations/monitoring/live/cluster-log.ts), or a fault. Each maps to its message template, or to null if only verbose output shows it.
    * `{member}` is the member that the step is about, and `{detail}` is the reason or another detail.
    */
-  readonly signs: Readonly<Record<string, string | null>>;
+  readonly signals: Readonly<Record<string, string | null>>;
   /** Formats the step for a member's local failover history. Steps without this function appear in no history. */
-  readonly told?: (event: EventOf<Kind>, wording: Wording) => string | null;
+  readonly describe?: (event: EventOf<Kind>, formatter: ReasonFormatter) => string | null;
   /** The message is a complete sentence. Otherwise the member that reports the step is its grammatical subject. */
   readonly hasSubject?: true;
   /** The step can be the first of a failover. */
-  readonly opens?: true;
+  readonly startsFailover?: true;
   /** The phase of a failover that ends with the step. */
-  readonly ends?: 'detection' | 'election' | 'promotion' | 'announcement';
+  readonly endsPhase?: 'detection' | 'election' | 'promotion' | 'announcement';
   readonly tone?: 'good' | 'bad' | 'doubtful';
 }
 
-const verbose = (...signs: string[]) => ({ signs: Object.fromEntries(signs.map((sign) => [sign, null])) });
+const verbose = (...signals: string[]) => ({
+  signals: Object.fromEntries(signals.map((signal) => [signal, null])),
+});
 
 /** The steps, in the order in which they usually happen. */
 export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
   fault: {
-    signs: {
+    signals: {
       exit: '{detail}',
       paused: '{member} is frozen',
       cut: '{member} is cut off from the other members',
       link: '{detail}',
     },
     hasSubject: true,
-    opens: true,
+    startsFailover: true,
     tone: 'bad',
   },
-  silent: { signs: {}, hasSubject: true },
-  requested: { signs: { 'manual-failover': 'is asked to take over' } },
+  silent: { signals: {}, hasSubject: true },
+  requested: { signals: { 'manual-failover': 'is asked to take over' } },
   'found-dead': {
-    signs: { '+down-when-refused': '{member} is dead' },
-    told: () => 'the process of the master has ended',
+    signals: { '+down-when-refused': '{member} is dead' },
+    describe: () => 'the process of the master has ended',
     hasSubject: true,
-    opens: true,
+    startsFailover: true,
   },
-  'chain-stopped': { signs: { '-down-when-refused': 'several masters died in a row: the timeout applies' } },
+  'chain-stopped': {
+    signals: { '-down-when-refused': 'several masters died in a row: the timeout applies' },
+  },
   'master-refused': {
-    signs: { '+empty-master': 'the master has come back without its data' },
-    told: () => 'the master has come back without its data',
+    signals: { '+empty-master': 'the master has come back without its data' },
+    describe: () => 'the master has come back without its data',
     hasSubject: true,
-    opens: true,
+    startsFailover: true,
   },
   suspected: {
-    signs: { '+sdown': '{member} does not answer', pfail: '{member} does not answer' },
-    told: ({ peer }) => (peer.role === 'master' ? 'the master is suspected to be down' : null),
+    signals: { '+sdown': '{member} does not answer', pfail: '{member} does not answer' },
+    describe: ({ peer }) => (peer.role === 'master' ? 'the master is suspected to be down' : null),
     hasSubject: true,
-    opens: true,
+    startsFailover: true,
     tone: 'bad',
   },
   confirmed: {
-    signs: { '+odown': '{member} is confirmed as down', fail: '{member} is confirmed as down' },
-    told: ({ agreeing, quorum }) => `the master is confirmed as down: ${agreeing} agree, ${quorum} needed`,
+    signals: { '+odown': '{member} is confirmed as down', fail: '{member} is confirmed as down' },
+    describe: ({ agreeing, quorum }) =>
+      `the master is confirmed as down: ${agreeing} agree, ${quorum} needed`,
     hasSubject: true,
-    opens: true,
-    ends: 'detection',
+    startsFailover: true,
+    endsPhase: 'detection',
     tone: 'bad',
   },
   'held-back': {
-    signs: { '-failover-refused': 'does not fail over: {detail}', 'election-held-back': '{detail}' },
-    told: ({ reason }, wording) => `does not fail over: ${wording.hold(reason)}`,
+    signals: { '-failover-refused': 'does not fail over: {detail}', 'election-held-back': '{detail}' },
+    describe: ({ reason }, formatter) => `does not fail over: ${formatter.hold(reason)}`,
     tone: 'doubtful',
   },
   delayed: verbose('election-scheduled'),
   'epoch-advanced': verbose('+new-epoch'),
   'attempt-started': {
-    signs: { '+try-failover': 'starts an election', 'election-started': 'asks for votes ({detail})' },
-    told: ({ epoch, reasons }) =>
+    signals: { '+try-failover': 'starts an election', 'election-started': 'asks for votes ({detail})' },
+    describe: ({ epoch, reasons }) =>
       `starts an election in epoch ${epoch}${reasons === undefined ? '' : `: ${reasons}`}`,
-    opens: true,
+    startsFailover: true,
   },
   'vote-cast': {
     ...verbose('+vote-for-leader', 'vote'),
-    told: ({ candidate, votedEpoch }) => `votes for ${candidate} in epoch ${votedEpoch}`,
+    describe: ({ candidate, votedEpoch }) => `votes for ${candidate} in epoch ${votedEpoch}`,
   },
   'vote-received': {
-    signs: {},
-    told: ({ candidate, node, voter }) => (candidate === node ? `has the vote of ${voter}` : null),
+    signals: {},
+    describe: ({ candidate, node, voter }) => (candidate === node ? `has the vote of ${voter}` : null),
   },
   elected: {
-    signs: { '+elected-leader': 'wins the election' },
-    told: ({ forced, electedEpoch }) => (forced ? 'acts on an admin command' : `wins epoch ${electedEpoch}`),
-    ends: 'election',
+    signals: { '+elected-leader': 'wins the election' },
+    describe: ({ forced, electedEpoch }) =>
+      forced ? 'acts on an admin command' : `wins epoch ${electedEpoch}`,
+    endsPhase: 'election',
   },
   'stage-entered': verbose(
     '+failover-state-select-slave',
@@ -121,31 +127,31 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
     '+failover-state-reconf-slaves',
   ),
   'replica-chosen': {
-    signs: { '+selected-slave': 'chooses {member}' },
-    told: ({ peer, reasons }) =>
+    signals: { '+selected-slave': 'chooses {member}' },
+    describe: ({ peer, reasons }) =>
       `chooses ${addressOf(peer)}: ${reasons ?? 'the durable group has elected it'}`,
   },
   'choice-refused': {
-    signs: {},
-    told: ({ peer, text }) => `${addressOf(peer)} refuses: ${text}`,
+    signals: {},
+    describe: ({ peer, text }) => `${addressOf(peer)} refuses: ${text}`,
     hasSubject: true,
   },
   promoted: {
-    signs: { '+promoted-slave': '{member} is a master', promoted: '{member} is a master' },
-    told: ({ peer }) => `${addressOf(peer)} is a master`,
+    signals: { '+promoted-slave': '{member} is a master', promoted: '{member} is a master' },
+    describe: ({ peer }) => `${addressOf(peer)} is a master`,
     hasSubject: true,
-    ends: 'promotion',
+    endsPhase: 'promotion',
     tone: 'good',
   },
   'configuration-adopted': verbose('+config-update-from'),
   switched: {
-    signs: { '+switch-master': 'announces the master {member}' },
-    told: ({ to }) => `announces the master ${addressOf(to)}`,
-    opens: true,
-    ends: 'announcement',
+    signals: { '+switch-master': 'announces the master {member}' },
+    describe: ({ to }) => `announces the master ${addressOf(to)}`,
+    startsFailover: true,
+    endsPhase: 'announcement',
     tone: 'good',
   },
-  client: { signs: { master: '{detail}', lost: null, counter: '{detail}' } },
+  client: { signals: { master: '{detail}', lost: null, counter: '{detail}' } },
   reconfiguration: verbose(
     '+slave-reconf-sent',
     '+slave-reconf-inprog',
@@ -154,24 +160,24 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
     '+slave-reconf-sent-be',
   ),
   ended: {
-    signs: {
+    signals: {
       '+failover-end': 'the failover is complete',
       '+failover-end-for-timeout': 'not all replicas follow yet',
     },
-    told: ({ timedOut }) => (timedOut ? 'not all replicas follow yet' : 'the failover is complete'),
+    describe: ({ timedOut }) => (timedOut ? 'not all replicas follow yet' : 'the failover is complete'),
     hasSubject: true,
   },
   aborted: {
-    signs: {
+    signals: {
       '-failover-abort-not-elected': 'gives up: too few votes',
       '-failover-abort-no-good-slave': 'gives up: no replica is eligible',
       '-failover-abort-slave-timeout': 'gives up: the replica did not take over',
     },
-    told: ({ reason }, wording) => `gives up: ${wording.abort(reason)}`,
+    describe: ({ reason }, formatter) => `gives up: ${formatter.abort(reason)}`,
     tone: 'doubtful',
   },
   repaired: {
-    signs: {
+    signals: {
       resumed: '{member} runs again',
       restarted: '{member} runs again',
       healed: '{member} is connected again',
@@ -179,27 +185,27 @@ export const STEPS: { readonly [Kind in StepKind]: StepRule<Kind> } = {
     hasSubject: true,
   },
   cleared: {
-    signs: { '-sdown': '{member} answers again', recovered: '{member} answers again' },
-    told: ({ peer }) => (peer.role === 'master' ? 'the master answers again' : null),
+    signals: { '-sdown': '{member} answers again', recovered: '{member} answers again' },
+    describe: ({ peer }) => (peer.role === 'master' ? 'the master answers again' : null),
     hasSubject: true,
     tone: 'good',
   },
   lapsed: verbose('-odown'),
   demoted: {
-    signs: { '+convert-to-slave': '{member} becomes a replica', follows: 'is a replica of {member}' },
+    signals: { '+convert-to-slave': '{member} becomes a replica', follows: 'is a replica of {member}' },
   },
-  tilted: { signs: { '+tilt': 'waits: its clock has jumped', '-tilt': null } },
-  'node-forgotten': { signs: {} },
+  tilted: { signals: { '+tilt': 'waits: its clock has jumped', '-tilt': null } },
+  'node-forgotten': { signals: {} },
   other: verbose('+fix-slave-config', '+reboot', 'vote-denied', 'state-fail', 'state-ok'),
 };
 
 /** Describes an event for a member's local failover history; null if the history leaves the event out. */
-export function toldOf<Kind extends StepKind>(
+export function describeStep<Kind extends StepKind>(
   kind: Kind,
   event: EventOf<Kind>,
-  wording: Wording,
+  formatter: ReasonFormatter,
 ): string | null {
-  return STEPS[kind].told?.(event, wording) ?? null;
+  return STEPS[kind].describe?.(event, formatter) ?? null;
 }
 
 /** Maps unknown step names to `other`, because a member of a later release may report steps that this one does not know. */

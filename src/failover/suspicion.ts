@@ -10,22 +10,22 @@
  */
 export class Suspicion {
   #silentSinceMs: number | null;
-  #lastSignMs: number;
+  #lastReplyMs: number;
   #lastDataMs = -Infinity;
 
   /** A new peer is considered silent from the start, until its first reply. */
   constructor(nowMs: number) {
     this.#silentSinceMs = nowMs;
-    this.#lastSignMs = nowMs;
+    this.#lastReplyMs = nowMs;
   }
 
   /** A probe was sent. */
-  probed(nowMs: number): void {
+  onProbeSent(nowMs: number): void {
     this.#silentSinceMs ??= nowMs;
   }
 
   /** The connection to the peer was lost. */
-  broken(nowMs: number): void {
+  onDisconnect(nowMs: number): void {
     this.#silentSinceMs ??= nowMs;
   }
 
@@ -33,20 +33,20 @@ export class Suspicion {
    * Data arrived that is not the reply to a probe (`data_received` in Redis Cluster). The silence goes on, but the peer is not suspected
    * while such data keeps coming.
    */
-  heard(nowMs: number): void {
+  onData(nowMs: number): void {
     this.#lastDataMs = nowMs;
   }
 
   /** The peer answered a probe. */
-  alive(nowMs: number): void {
+  onReply(nowMs: number): void {
     this.#silentSinceMs = null;
-    this.#lastSignMs = nowMs;
+    this.#lastReplyMs = nowMs;
   }
 
   /** Resets the state as for a new peer. */
   restart(nowMs: number): void {
     this.#silentSinceMs = nowMs;
-    this.#lastSignMs = nowMs;
+    this.#lastReplyMs = nowMs;
   }
 
   /** When the silence began; null if there is none. */
@@ -55,18 +55,18 @@ export class Suspicion {
   }
 
   /** The time of the last reply, or of the start. */
-  get lastSignMs(): number {
-    return this.#lastSignMs;
+  get lastReplyMs(): number {
+    return this.#lastReplyMs;
   }
 
   /** When the peer becomes suspected if no reply comes; null without a silence. */
-  deadlineMs(toleranceMs: number): number | null {
+  deadlineMs(timeoutMs: number): number | null {
     if (this.#silentSinceMs === null) return null;
-    return Math.max(this.#silentSinceMs, this.#lastDataMs) + toleranceMs;
+    return Math.max(this.#silentSinceMs, this.#lastDataMs) + timeoutMs;
   }
 
-  isOverdue(nowMs: number, toleranceMs: number): boolean {
-    const deadlineMs = this.deadlineMs(toleranceMs);
+  isOverdue(nowMs: number, timeoutMs: number): boolean {
+    const deadlineMs = this.deadlineMs(timeoutMs);
     return deadlineMs !== null && nowMs >= deadlineMs;
   }
 }

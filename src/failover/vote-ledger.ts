@@ -16,7 +16,7 @@ export interface Vote {
   readonly candidate: NodeId | null;
 }
 
-export interface VoteAnswer {
+export interface VoteResponse {
   /** The request raised the current epoch. */
   readonly raised: boolean;
   /** This request got the vote. */
@@ -31,7 +31,7 @@ export class VoteLedger {
   #currentEpoch: Epoch = NO_EPOCH;
   readonly #votes = new Map<string, Vote>();
   /** This node's votes for itself that no reply has disclosed yet. */
-  readonly #untold = new WeakSet<Vote>();
+  readonly #undisclosed = new WeakSet<Vote>();
   /** Votes that were retracted, and can be given to another candidate of their epoch. */
   readonly #retracted = new WeakSet<Vote>();
 
@@ -64,7 +64,7 @@ export class VoteLedger {
     epoch: Epoch,
     candidate: NodeId,
     earliestEpoch: bigint = this.#currentEpoch,
-  ): VoteAnswer {
+  ): VoteResponse {
     const raised = this.observe(epoch);
     const last = this.voteOn(subject);
     const isFree = last.epoch < epoch || (last.epoch === epoch && this.#retracted.has(last));
@@ -75,9 +75,9 @@ export class VoteLedger {
   }
 
   /** Rejects a vote request, whatever its epoch is. */
-  refuse(subject: string, epoch: Epoch): VoteAnswer {
+  refuse(subject: string, epoch: Epoch): VoteResponse {
     const vote = this.voteOn(subject);
-    this.#untold.delete(vote);
+    this.#undisclosed.delete(vote);
     return { raised: this.observe(epoch), granted: false, vote };
   }
 
@@ -85,7 +85,7 @@ export class VoteLedger {
    * Opens a new epoch and votes for this node in it. Null after the last possible epoch.
    * @param sharedEpoch is used instead of a new one if it is the current epoch and has no vote about `subject`
    */
-  stand(subject: string, self: NodeId, sharedEpoch: Epoch | null = null): Epoch | null {
+  startCandidacy(subject: string, self: NodeId, sharedEpoch: Epoch | null = null): Epoch | null {
     if (sharedEpoch === this.#currentEpoch && this.voteOn(subject).epoch < sharedEpoch) {
       this.#voteForSelf(subject, { epoch: sharedEpoch, candidate: self });
       return sharedEpoch;
@@ -101,13 +101,13 @@ export class VoteLedger {
 
   #voteForSelf(subject: string, vote: Vote): void {
     this.#votes.set(subject, vote);
-    this.#untold.add(vote);
+    this.#undisclosed.add(vote);
   }
 
   /** Retracts a vote for this node that it has not counted and never will. Has no effect if a reply has disclosed the vote. */
   retract(subject: string, epoch: Epoch): void {
-    const own = this.voteOn(subject);
-    if (own.epoch !== epoch || !this.#untold.has(own)) return;
+    const selfVote = this.voteOn(subject);
+    if (selfVote.epoch !== epoch || !this.#undisclosed.has(selfVote)) return;
     const vote: Vote = { epoch, candidate: null };
     this.#votes.set(subject, vote);
     this.#retracted.add(vote);

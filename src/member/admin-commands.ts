@@ -1,26 +1,26 @@
 /** Executes the admin commands that arrive at a member's peer port, from `vedette group` or from another member. */
 import type { Logger } from '../base/log/logger.js';
-import { count, parseJson } from '../base/platform/json-shapes.js';
+import { count, parseJson } from '../base/platform/json-schemas.js';
 import { parseSlots } from '../cluster/view/slot-ranges.js';
-import type { Administrator } from './access/administrator.js';
+import type { AccessCoordinator } from './access/access-coordinator.js';
 import type { Ledger } from './access/ledger.js';
-import { listChanges } from './access/listing.js';
+import { listChanges } from './access/change-listing.js';
 import type { SecretController } from './access/secret-controller.js';
 import type { ServerLink } from './access/server-link.js';
-import type { Admitter } from './admission/admitter.js';
+import type { AdmissionController } from './admission/admission-controller.js';
 import type { DatasetController } from './controllers/dataset-controller.js';
-import { refusalOfLoss } from './decisions/accept-loss.js';
+import { acceptLossRefusal } from './decisions/accept-loss.js';
 import { decideForcing } from './decisions/forced-layout.js';
 import { GroupView } from './decisions/group-view.js';
 import { LocalView } from './decisions/local-view.js';
-import type { Folder } from './directory/folder.js';
-import type { Forming } from './forming.js';
+import type { MemberDirectory } from './directory/member-directory.js';
+import type { FormationController } from './formation-controller.js';
 import { decideChange, decideEmptying, decideFinish } from './decisions/layout-requests.js';
 import { isShardedLayout, layoutRequestShape, shardIdShape, type ShardedLayout } from './model/layout.js';
 import { serverName } from './model/member-list.js';
-import { sentenceOf, type Report } from './model/report.js';
+import { describeBlocker, type Report } from './model/report.js';
 import type { Peers } from './peers/peers.js';
-import type { Order, AdminCallback, AdminRequest } from './peers/protocol.js';
+import type { AdminCommand, AdminCallback, AdminRequest } from './peers/protocol.js';
 import type { Servers } from './supervision/servers.js';
 import type { Supervisor } from './supervision/supervisor.js';
 
@@ -30,25 +30,30 @@ export interface AdminContext {
   readonly isRunning: boolean;
   readonly servers: Servers;
   readonly log: Logger;
-  readonly folder: Folder;
+  readonly memberDirectory: MemberDirectory;
   readonly ledger: Ledger;
   readonly peers: Peers;
-  readonly administrator: Administrator;
+  readonly accessCoordinator: AccessCoordinator;
   readonly secretController: SecretController;
-  readonly admitter: Admitter;
-  readonly forming: Forming;
+  readonly admissionController: AdmissionController;
+  readonly formationController: FormationController;
   readonly datasets: DatasetController;
   readonly onChange: () => void;
 }
 
 /** These admin commands discard data, so the member decides on them only with reports that are newer than the request. */
-export const LOSSY_COMMANDS: readonly Order[] = ['accept-loss', 'force-layout', 'empty-shard', 'adopt-slots'];
+export const LOSSY_COMMANDS: readonly AdminCommand[] = [
+  'accept-loss',
+  'force-layout',
+  'empty-shard',
+  'adopt-slots',
+];
 
 const NOT_SHARDED = 'this group was set up without --shards';
 
 export function executeAdminCommand(context: AdminContext, request: AdminRequest, done: AdminCallback): void {
   const { order, subject } = request;
-  const { report, servers, folder, peers, administrator } = context;
+  const { report, servers, memberDirectory, peers, accessCoordinator } = context;
   if (order === 'prove-lead') return proveLead(supervisorOf(servers, subject)?.access.link ?? null, done);
   if (order === 'list-changes') {
     const { changes, files } = context.ledger;
@@ -62,31 +67,31 @@ export function executeAdminCommand(context: AdminContext, request: AdminRequest
     order === 'empty-shard'
   )
     return changeLayout(context, order, subject, done);
-  if (!context.isRunning || folder.pending !== null)
+  if (!context.isRunning || memberDirectory.pending !== null)
     return done('this member is busy or has stopped; try again');
   const groupView = report.group && new GroupView(report, report.group, peers.contacts);
   switch (order) {
     case 'revert':
     case 'rotate-secret':
-      if (!servers.haveBegun || groupView === null) return done('this member has not joined a group');
+      if (!servers.haveStarted || groupView === null) return done('this member has not joined a group');
       return order === 'revert'
-        ? administrator.revert(groupView, subject, done)
+        ? accessCoordinator.revert(groupView, subject, done)
         : context.secretController.rotate(groupView, done);
     case 'separate':
-      if (servers.haveBegun || groupView === null)
+      if (servers.haveStarted || groupView === null)
         return done('this member was not started from a copied data directory');
-      return done(context.admitter.separateByOrder(groupView));
+      return done(context.admissionController.separateOnCommand(groupView));
     case 'start-empty':
       return startEmpty(context, groupView, done);
     case 'adopt-sidecars':
-      if (!servers.haveBegun || groupView === null) return done('this member has not joined a group');
+      if (!servers.haveStarted || groupView === null) return done('this member has not joined a group');
       if (!context.datasets.adoptSidecars(groupView, () => done(null))) done('no sidecar refuses this group');
       return;
     case 'accept-loss':
     case 'adopt-slots': {
-      if (report.trouble !== undefined) return done(sentenceOf(report.trouble));
-      if (!servers.haveBegun || groupView === null) return done('this member has no group yet');
-      if (!groupView.hasAskedAll)
+      if (report.trouble !== undefined) return done(describeBlocker(report.trouble));
+      if (!servers.haveStarted || groupView === null) return done('this member has no group yet');
+      if (!groupView.hasProbedAll)
         return done('this member has not contacted all other members yet; try again');
       return acceptLoss(context, groupView, request, done);
     }
@@ -94,28 +99,28 @@ export function executeAdminCommand(context: AdminContext, request: AdminRequest
 }
 
 function startEmpty(context: AdminContext, groupView: GroupView | null, done: AdminCallback): void {
-  const { report, peers, forming, datasets, folder, servers } = context;
+  const { report, peers, formationController, datasets, memberDirectory, servers } = context;
   if (groupView === null) {
     if (![report, ...peers.reports].some(({ signs }) => signs?.some(({ kind }) => kind === 'file')))
       return done('the group is not formed yet, and no data file prevents that');
-    forming.ignoresFiles = true;
+    formationController.ignoresFiles = true;
     context.onChange();
     return done(null);
   }
-  if (!folder.isWithheld) return done('the group does not wait for that');
-  if (!servers.haveBegun) return done('this member has not joined its group yet; try again');
+  if (!memberDirectory.isWithheld) return done('the group does not wait for that');
+  if (!servers.haveStarted) return done('this member has not joined its group yet; try again');
   datasets.startEmpty(groupView, () => done(null));
 }
 
 function changeLayout(
   { servers, isRunning }: AdminContext,
-  order: Order,
+  order: AdminCommand,
   subject: string,
   done: AdminCallback,
 ): void {
   const { layouts } = servers;
   if (layouts === null) return done(NOT_SHARDED);
-  if (!isRunning || !servers.haveBegun) return done('this member has not joined a group; try again');
+  if (!isRunning || !servers.haveStarted) return done('this member has not joined a group; try again');
   const request = (decide: (groupView: GroupView, layout: ShardedLayout) => ShardedLayout | string): void =>
     layouts.request(
       (groupView, layout) => (isShardedLayout(layout) ? decide(groupView, layout) : NOT_SHARDED),
@@ -154,18 +159,18 @@ function acceptLoss(
   const supervisor = supervisorOf(servers, subject);
   const local = supervisor && LocalView.of(groupView, supervisor.shard);
   if (!local || !supervisor.controller) return done('this member has no server of that shard');
-  const { trouble } = local.own;
+  const { trouble } = local.localServer;
   const { controller } = supervisor;
   if (order === 'adopt-slots') {
     if (controller.recovery === null) return done('this group has no slots');
     return controller.recovery.adopt(local, parseSlots(lostSlots), done);
   }
-  const objection = trouble === undefined ? refusalOfLoss(local) : sentenceOf(trouble);
-  if (objection === null) controller.acceptLoss(local, lostSlots, done);
-  else done(objection);
+  const refusalReason = trouble === undefined ? acceptLossRefusal(local) : describeBlocker(trouble);
+  if (refusalReason === null) controller.acceptLoss(local, lostSlots, done);
+  else done(refusalReason);
 }
 
 function proveLead(link: ServerLink | null, done: AdminCallback): void {
   if (link === null) return done('this member has no server');
-  link.askLeads((leads) => done(leads ? null : 'its server is not the master'));
+  link.checkLeadership((leads) => done(leads ? null : 'its server is not the master'));
 }

@@ -1,91 +1,91 @@
 /** Builds the local member's report from the state of its components. */
 import type { Logger } from '../base/log/logger.js';
 import { PROTOCOL_VERSION } from '../failover/protocol-version.js';
-import type { Administrator } from './access/administrator.js';
+import type { AccessCoordinator } from './access/access-coordinator.js';
 import { machineMemoryOf } from './access/config-files.js';
 import type { Ledger } from './access/ledger.js';
 import type { Passwords } from './access/passwords.js';
 import type { KnownAddresses } from './addresses/known-addresses.js';
 import type { DatasetController } from './controllers/dataset-controller.js';
-import type { Folder } from './directory/folder.js';
-import type { Exchange } from './exchange.js';
-import type { Forming } from './forming.js';
+import type { MemberDirectory } from './directory/member-directory.js';
+import type { PeerExchange } from './peer-exchange.js';
+import type { FormationController } from './formation-controller.js';
 import { stampOf } from './model/keyring.js';
-import type { Note } from './model/note-kinds.js';
+import type { MemberCondition } from './model/conditions.js';
 import type { AccessReport, Report, ServerReport } from './model/report.js';
 import type { Machine, MemberSettings } from './model/settings.js';
-import type { Notes } from './notes.js';
+import type { ConditionLog } from './condition-log.js';
 import type { Peers } from './peers/peers.js';
-import type { Repair } from './repair/repair.js';
+import type { RepairController } from './repair/repair-controller.js';
 import type { Servers } from './supervision/servers.js';
 
-export interface MemberParts {
+export interface MemberComponents {
   readonly machine: Machine;
   readonly settings: MemberSettings;
   readonly log: Logger;
   readonly runId: string;
-  readonly folder: Folder;
+  readonly memberDirectory: MemberDirectory;
   readonly passwords: Passwords;
   readonly ledger: Ledger;
-  readonly administrator: Administrator;
+  readonly accessCoordinator: AccessCoordinator;
   readonly peers: Peers;
   readonly addresses: KnownAddresses;
-  readonly forming: Forming;
+  readonly formationController: FormationController;
   readonly datasets: DatasetController;
-  readonly notes: Notes;
-  readonly exchange: Exchange;
+  readonly notes: ConditionLog;
+  readonly exchange: PeerExchange;
   readonly servers: Servers;
   /** The repair of the member's data directory, as opposed to that of a shard's directory. */
-  readonly repair: Repair;
+  readonly repair: RepairController;
 }
 
 type MemberStatus = Pick<Report, 'phase' | 'isReady' | 'isLeaving' | 'backup' | 'trouble'>;
 
-export function localReport(parts: MemberParts, status: MemberStatus): Report {
-  const { settings, folder } = parts;
-  const { state } = folder;
-  const { servers, sentinel, onlyJob } = parts.servers.describe(status.phase === 'running');
-  const notes = parts.notes.all;
-  const { signs, ignoresFiles } = parts.forming;
-  const { awaitedDatasets } = parts.datasets;
+export function buildLocalReport(components: MemberComponents, status: MemberStatus): Report {
+  const { settings, memberDirectory } = components;
+  const { state } = memberDirectory;
+  const { servers, sentinel, onlyJob } = components.servers.describe(status.phase === 'running');
+  const notes = components.notes.all;
+  const { signs, ignoresFiles } = components.formationController;
+  const { awaitedDatasets } = components.datasets;
   return {
     protocol: PROTOCOL_VERSION,
     name: settings.self,
     id: state.id,
-    runId: parts.runId,
+    runId: components.runId,
     list: settings.list,
     agreedNames: state.names,
     formerName: state.name === settings.self ? state.formerName : state.name,
-    reachedRuns: parts.peers.reports.map(({ name, runId }) => ({ name, runId })),
-    addresses: parts.addresses.shared,
+    reachedRuns: components.peers.reports.map(({ name, runId }) => ({ name, runId })),
+    addresses: components.addresses.shared,
     zone: settings.zone,
     machine: settings.machineName,
     shardLabel: settings.shardLabel,
-    memory: machineMemoryOf(settings, parts.ledger),
+    memory: machineMemoryOf(settings, components.ledger),
     group: state.group,
-    identity: state.group === null ? undefined : folder.identity,
+    identity: state.group === null ? undefined : memberDirectory.identity,
     signs: signs.length === 0 ? undefined : signs,
     ignoresFiles: (ignoresFiles && state.group === null) || undefined,
     isEphemeral: settings.isEphemeral,
     awaitedDatasets: awaitedDatasets.length === 0 ? undefined : awaitedDatasets,
-    roster: folder.pending === null ? parts.forming.roster : null,
-    hasSource: folder.hasUnfinishedCopy,
-    passwordHashes: parts.passwords.ownHashes,
-    passwordVerifiers: parts.passwords.ownVerifiers,
+    roster: memberDirectory.pending === null ? components.formationController.roster : null,
+    hasSource: memberDirectory.hasUnfinishedMigration,
+    passwordHashes: components.passwords.localHashes,
+    passwordVerifiers: components.passwords.localVerifiers,
     phase:
-      status.phase === 'running' && state.group !== null && !parts.servers.haveBegun
+      status.phase === 'running' && state.group !== null && !components.servers.haveStarted
         ? 'retired'
         : status.phase,
     isLeaving: status.isLeaving,
     typedNotes: notes,
-    access: accessReport(parts),
-    changedSettings: parts.ledger.changedSettings,
+    access: accessReport(components),
+    changedSettings: components.ledger.changedSettings,
     backup: status.backup,
-    slowLogSerial: parts.exchange.slowLog.serial || undefined,
+    slowLogSerial: components.exchange.slowLog.serial || undefined,
     isReady: status.isReady,
     trouble: status.trouble,
-    hasFailingDisk: parts.repair.hasFailingDisk,
-    hasDamagedFiles: parts.repair.isDamaged,
+    hasFailingDisk: components.repair.hasFailingDisk,
+    hasDamagedFiles: components.repair.hasCorruption,
     servers: servers.map((server) => withMemberStatus(server, status, notes)),
     sentinel,
     onlyJob,
@@ -100,24 +100,24 @@ export function localReport(parts: MemberParts, status: MemberStatus): Report {
 function withMemberStatus(
   server: ServerReport,
   { isReady, trouble }: MemberStatus,
-  typedNotes: readonly Note[],
+  typedNotes: readonly MemberCondition[],
 ): ServerReport {
   return server.shard === undefined
     ? { ...server, isReady, trouble, typedNotes }
     : { ...server, trouble: server.trouble ?? trouble };
 }
 
-function accessReport(parts: MemberParts): AccessReport {
-  const { hash } = parts.machine.platform;
-  const { keyring } = parts.folder;
+function accessReport(components: MemberComponents): AccessReport {
+  const { hash } = components.machine.platform;
+  const { keyring } = components.memberDirectory;
   return {
-    ledger: parts.ledger.digest,
+    ledger: components.ledger.digest,
     keyring: stampOf(hash, keyring),
-    appliedKeyring: parts.servers.appliedKeyring && stampOf(hash, parts.servers.appliedKeyring),
+    appliedKeyring: components.servers.appliedKeyring && stampOf(hash, components.servers.appliedKeyring),
     isChangingSecret: keyring.step !== 'settled',
-    hasOldPassword: parts.passwords.hasGivenUpPassword,
-    arePasswordsDisputed: parts.passwords.areDisputed,
-    isOpenToClients: parts.settings.isOpenToClients,
-    ...parts.administrator.report,
+    hasOldPassword: components.passwords.hasRetiredPassword,
+    arePasswordsDisputed: components.passwords.areDisputed,
+    isOpenToClients: components.settings.isOpenToClients,
+    ...components.accessCoordinator.report,
   };
 }

@@ -10,12 +10,12 @@
  * repeat. Besides those reports it relies only on the state in the data directory and on how long conditions have lasted, so a member can
  * be killed at any moment.
  *
- * A reconciliation runs after each event, at deadlines, and periodically (model/schedule.ts). Its steps depend on their order:
+ * A reconciliation runs after each event, at deadlines, and periodically (model/reconcile-scheduler.ts). Its steps depend on their order:
  *
  * 1. Build the group view, pass the current master on to the proxy and the Sentinel port, and advance changes of users and settings. This
  *    continues during a shutdown, because clients wait for it.
  * 2. Check for slow and stuck servers.
- * 3. Without a group, found or join one (forming.ts). With a group, start the components once the member is admitted (admission/),
+ * 3. Without a group, found or join one (formation-controller.ts). With a group, start the components once the member is admitted (admission/),
  *    reconcile them (supervision/), and stop them if the member loses its admission or leaves.
  * 4. Publish the resulting report to the peers, which makes them reconcile in turn.
  */
@@ -27,86 +27,86 @@ import type { Logger } from '../base/log/logger.js';
 import type { Listener, Timer } from '../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../base/platform/system-errors.js';
 import type { Proxy } from '../proxy/proxy.js';
-import { Administrator } from './access/administrator.js';
+import { AccessCoordinator } from './access/access-coordinator.js';
 import { flagLinesOf } from './access/config-files.js';
 import { Ledger } from './access/ledger.js';
 import { Passwords } from './access/passwords.js';
 import { SecretController } from './access/secret-controller.js';
 import { KnownAddresses } from './addresses/known-addresses.js';
 import { listeningOnAll } from './addresses/listening.js';
-import { Admitter } from './admission/admitter.js';
+import { AdmissionController } from './admission/admission-controller.js';
 import { VolumeGenerations } from './admission/volume-generations.js';
-import { CutOff } from './cut-off.js';
-import { disagreements } from './decisions/disagreements.js';
-import { promiseOf } from './decisions/group-size.js';
+import { PartitionGuard } from './partition-guard.js';
+import { peerConditions } from './decisions/peer-conditions.js';
+import { describeGuarantees } from './decisions/group-size.js';
 import { GroupView } from './decisions/group-view.js';
 import { Relay } from './detours/relay.js';
-import { Exchange } from './exchange.js';
-import { Folder } from './directory/folder.js';
-import { checkFolder, Forming } from './forming.js';
-import { GroupLog } from './group-log.js';
+import { PeerExchange } from './peer-exchange.js';
+import { MemberDirectory } from './directory/member-directory.js';
+import { checkMemberDirectory, FormationController } from './formation-controller.js';
+import { GroupLogger } from './group-logger.js';
 import { DatasetController } from './controllers/dataset-controller.js';
-import { Departure } from './controllers/departure.js';
-import type { Sign } from './model/dataset.js';
+import { DepartureController } from './controllers/departure.js';
+import type { DataEvidence } from './model/dataset.js';
 import { ServeError } from './model/errors.js';
 import { addressOf, isSharded, serverName } from './model/member-list.js';
-import type { Note } from './model/note-kinds.js';
+import type { MemberCondition } from './model/conditions.js';
 import { UNLIMITED_PROCESS } from './model/process-limits.js';
-import { noteOf, type Group, type Report, type Trouble } from './model/report.js';
-import { Schedule } from './model/schedule.js';
+import { blockerCondition, type Group, type Report, type Blocker } from './model/report.js';
+import { ReconcileScheduler } from './model/reconcile-scheduler.js';
 import type { Machine, MemberSettings } from './model/settings.js';
-import { Users } from './model/users.js';
-import { Notes } from './notes.js';
+import { InternalUsers } from './model/users.js';
+import { ConditionLog } from './condition-log.js';
 import { executeAdminCommand, LOSSY_COMMANDS, type AdminContext } from './admin-commands.js';
-import { namesToAsk } from './decisions/watched-members.js';
-import { localReport, type MemberParts } from './local-report.js';
+import { membersToWatch } from './decisions/watched-members.js';
+import { buildLocalReport, type MemberComponents } from './local-report.js';
 import { PeerPort } from './peers/peer-port.js';
 import type { PeersOwner } from './peers/peer-stream.js';
 import { Peers } from './peers/peers.js';
 import type { AdminCallback, AdminRequest } from './peers/protocol.js';
-import { Repair } from './repair/repair.js';
+import { RepairController } from './repair/repair-controller.js';
 import type { Servers } from './supervision/servers.js';
 import { ShardServers } from './supervision/shard-servers.js';
 import { SingleServer } from './supervision/single-server.js';
-import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './times.js';
+import { BUSY_CHECK_MS, HEARTBEAT_MS, RECONCILE_RETRY_MS } from './timeouts.js';
 
 export class Member {
   /** Set while the member waits for its turn to shut down. Published in the report. */
   isLeaving = false;
   /** Set by the backup component. Published in the report. */
   backup: Report['backup'];
-  readonly schedule: Schedule;
+  readonly schedule: ReconcileScheduler;
   private readonly log: Logger;
-  private readonly folder: Folder;
+  private readonly memberDirectory: MemberDirectory;
   private readonly runId: string;
-  private readonly users: Users;
+  private readonly users: InternalUsers;
   private readonly ledger: Ledger;
-  private readonly administrator: Administrator;
+  private readonly accessCoordinator: AccessCoordinator;
   private readonly secretController: SecretController;
   private readonly passwords: Passwords;
-  private readonly notes: Notes;
-  private readonly groupLog: GroupLog;
+  private readonly conditions: ConditionLog;
+  private readonly groupLogger: GroupLogger;
   private readonly peers: Peers;
-  private readonly exchange: Exchange;
+  private readonly exchange: PeerExchange;
   private readonly relay: Relay;
   private readonly port: PeerPort;
   private readonly servers: Servers;
-  private admitter: Admitter;
-  private readonly repair: Repair;
+  private admissionController: AdmissionController;
+  private readonly repair: RepairController;
   private readonly addresses: KnownAddresses;
-  private readonly cutOff: CutOff;
-  private readonly forming: Forming;
-  private readonly departure: Departure;
+  private readonly partitionGuard: PartitionGuard;
+  private readonly formationController: FormationController;
+  private readonly departure: DepartureController;
   private readonly datasets: DatasetController;
   private readonly generations: VolumeGenerations;
-  private readonly parts: MemberParts;
+  private readonly components: MemberComponents;
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
   private groupView: GroupView | null = null;
   private readonly subscribers = new Set<() => void>();
   private phase: Report['phase'] = 'running';
   /** Set if the last reconciliation failed because of a file system error. */
-  private folderTrouble: Trouble | null = null;
+  private directoryError: Blocker | null = null;
   /** Whether the group was healthy at the last reconciliation. */
   private isSettled = false;
 
@@ -117,37 +117,42 @@ export class Member {
   constructor(
     private readonly machine: Machine,
     private readonly settings: MemberSettings,
-    private readonly onEnd: (error: ServeError | null) => void,
+    private readonly onStopped: (error: ServeError | null) => void,
   ) {
     const { platform, network } = machine;
     this.log = machine.logOf('member');
-    const schedule = (this.schedule = new Schedule(platform, () => this.reconcile()));
-    this.folder = new Folder(platform, settings, this.log);
-    this.folder.onSaved = schedule.onEvent;
+    const schedule = (this.schedule = new ReconcileScheduler(platform, () => this.reconcile()));
+    this.memberDirectory = new MemberDirectory(platform, settings, this.log);
+    this.memberDirectory.onSaved = schedule.onEvent;
     this.addresses = new KnownAddresses(platform, join(settings.directory, MEMBER_DIRECTORY), settings);
     this.runId = platform.random.hex(40);
-    this.users = new Users(platform.hash, () => this.folder.keyring);
+    this.users = new InternalUsers(platform.hash, () => this.memberDirectory.keyring);
     this.ledger = new Ledger(platform, settings, this.log, this.schedule.onEvent);
-    this.secretController = new SecretController(platform, this.folder, this.log, schedule);
+    this.secretController = new SecretController(platform, this.memberDirectory, this.log, schedule);
     this.passwords = new Passwords(platform, settings, this.ledger, schedule);
-    this.notes = new Notes(schedule, this.log);
-    this.groupLog = new GroupLog(platform.clock, this.log);
-    const datasets = (this.datasets = new DatasetController(platform, this.folder, this.log, schedule));
-    const generations = (this.generations = new VolumeGenerations(platform, this.folder, this.log));
+    this.conditions = new ConditionLog(schedule, this.log);
+    this.groupLogger = new GroupLogger(platform.clock, this.log);
+    const datasets = (this.datasets = new DatasetController(
+      platform,
+      this.memberDirectory,
+      this.log,
+      schedule,
+    ));
+    const generations = (this.generations = new VolumeGenerations(platform, this.memberDirectory, this.log));
     const { peerConnections } = settings.limits ?? UNLIMITED_PROCESS;
     this.relay = new Relay({
       network,
       users: this.users,
       acceptsUser: (login) => this.exchange.acceptsUser(login),
       schedule,
-      groupView: () => (this.servers.haveBegun ? this.groupView : null),
+      groupView: () => (this.servers.haveStarted ? this.groupView : null),
       addressOfNode: (id) => this.proxy?.addressOfNode(id),
       onRequested: () =>
         this.servers.supervisors.forEach(({ fitness }) => fitness.links.checkNewConnection()),
     });
     this.port = new PeerPort(
       platform.timers,
-      (request, reply) => this.exchange.answer(request, reply),
+      (request, reply) => this.exchange.respond(request, reply),
       peerConnections,
       () => this.servers.single?.controller?.witness ?? null,
       this.relay,
@@ -158,10 +163,10 @@ export class Member {
       {
         ...owner,
         request: (receiver) => this.exchange.request(receiver, true),
-        take: (answer) => this.exchange.take(answer),
+        handleResponse: (response) => this.exchange.handleResponse(response),
       },
     );
-    this.administrator = new Administrator({
+    this.accessCoordinator = new AccessCoordinator({
       platform,
       self: settings.self,
       log: this.log,
@@ -169,80 +174,82 @@ export class Member {
       peers: this.peers,
       schedule,
       flagLines: flagLinesOf(settings),
-      askLeads: (name, shard, callback) => this.exchange.askLeads(name, shard, callback),
+      checkLeadership: (name, shard, callback) => this.exchange.checkLeadership(name, shard, callback),
       onChange: owner.onChange,
     });
-    const { runId, folder, users, passwords, ledger, administrator, peers } = this;
-    this.exchange = new Exchange(
+    const { runId, memberDirectory, users, passwords, ledger, accessCoordinator, peers } = this;
+    this.exchange = new PeerExchange(
       {
         machine,
         settings,
         runId,
-        folder,
+        memberDirectory,
         users,
         passwords,
         ledger,
-        administrator,
+        accessCoordinator,
         peers,
         generations,
         schedule,
       },
       {
         report: () => this.report,
-        hasParts: () => this.servers.haveBegun,
+        hasComponents: () => this.servers.haveStarted,
         offset: () => this.servers.single?.server?.view?.shared.offset ?? null,
         push: (topic) => this.port.push(topic),
         proxy: () => this.proxy,
-        noteExpectation: (id) => datasets.noteExpectation(id),
-        executeAdminCommand: (request, done) => this.takeOrder(request, done),
+        recordExpectedDataset: (id) => datasets.recordExpectedDataset(id),
+        executeAdminCommand: (request, done) => this.handleAdminCommand(request, done),
       },
     );
     const context = {
       machine,
       settings,
-      folder,
-      serverFiles: folder,
+      memberDirectory,
+      serverFiles: memberDirectory,
       log: this.log,
       onChange: owner.onChange,
     };
-    this.admitter = this.createAdmitter();
-    this.repair = new Repair(context);
-    this.cutOff = new CutOff(schedule, peers, settings.downAfterMs, this.log, (error) => this.stop(error));
-    this.departure = new Departure(this.folder, this.log);
+    this.admissionController = this.createAdmissionController();
+    this.repair = new RepairController(context);
+    this.partitionGuard = new PartitionGuard(schedule, peers, settings.downAfterMs, this.log, (error) =>
+      this.stop(error),
+    );
+    this.departure = new DepartureController(this.memberDirectory, this.log);
     this.servers = new (isSharded(settings.list) ? ShardServers : SingleServer)({
       ...context,
       users,
       passwords,
       ledger,
-      administrator,
+      accessCoordinator,
       peers,
       schedule,
       repair: this.repair,
       fileUsers: this.exchange.fileUsers,
-      answeredAtMs: (name) => peers.answeredAtMs(name),
+      lastResponseAtMs: (name) => peers.lastResponseAtMs(name),
       onFailure: (error) => this.stop(error),
     });
-    this.forming = new Forming(
-      { ...context, peers, repair: this.repair, visitors: this.exchange.visitors },
+    this.formationController = new FormationController(
+      { ...context, peers, repair: this.repair, unlistedMembers: this.exchange.unlistedMembers },
       { onConflict: (error) => this.stop(error) },
     );
-    const { addresses, forming, notes, exchange, servers } = this;
-    this.parts = {
+    const { addresses, formationController, conditions, exchange, servers } = this;
+    this.components = {
       ...context,
       runId,
       passwords,
       ledger,
-      administrator,
+      accessCoordinator,
       peers,
       addresses,
-      forming,
+      formationController,
       datasets,
-      notes,
+      notes: conditions,
       exchange,
       servers,
       repair: this.repair,
     };
-    if (folder.stateProblem === null) checkFolder(folder, settings);
+    if (memberDirectory.stateProblem === null) checkMemberDirectory(memberDirectory, settings);
   }
 
   get isReady(): boolean {
@@ -256,18 +263,18 @@ export class Member {
 
   /** Whether the member has no group yet, or a group that is withheld from clients because of evidence of existing data. */
   get isUndecided(): boolean {
-    return this.forming.isUndecided;
+    return this.formationController.isUndecided;
   }
 
   /** Sets the evidence of existing data in the backup location; null if that location is empty. */
-  noteBackupSign(sign: Sign | null): void {
-    this.forming.backupSign = sign;
+  setBackupEvidence(evidence: DataEvidence | null): void {
+    this.formationController.backupEvidence = evidence;
     this.schedule.onEvent();
   }
 
   get report(): Report {
-    const { phase, isReady, isLeaving, backup, trouble } = this;
-    return localReport(this.parts, { phase, isReady, isLeaving, backup, trouble });
+    const { phase, isReady, isLeaving, backup, blocker } = this;
+    return buildLocalReport(this.components, { phase, isReady, isLeaving, backup, trouble: blocker });
   }
 
   /** The reports of the other members that are reachable. */
@@ -276,7 +283,7 @@ export class Member {
   }
 
   /** Requests new reports from the other members. The returned function tells whether all reports are newer than this call. */
-  renewReports(): () => boolean {
+  refreshReports(): () => boolean {
     const first = this.peers.beginRound();
     return () =>
       [...this.peers.contacts.values()].every(({ kind, round }) => kind !== 'answered' || round >= first);
@@ -299,7 +306,7 @@ export class Member {
 
   /** The credentials for monitoring. Null while the member does not participate in a group, because it may lack the group's secret. */
   get observerLogin(): Credentials | null {
-    return this.servers.haveBegun ? this.users.loginOf('observer') : null;
+    return this.servers.haveStarted ? this.users.loginOf('observer') : null;
   }
 
   /** The SHA-256 of each password that clients may use. */
@@ -314,7 +321,7 @@ export class Member {
     const onFailure = (error: Error): void =>
       this.log.verbose(`No TLS connection with a peer: ${error.message}`);
     const options = listenTls === null ? {} : { tls: { settings: listenTls, onFailure } };
-    this.log.notice(`This member is ${self}. ${promiseOf(list, this.folder.state.group)}`);
+    this.log.notice(`This member is ${self}. ${describeGuarantees(list, this.memberDirectory.state.group)}`);
     listeningOnAll(platform.network, this.settings).listen(
       address,
       options,
@@ -338,17 +345,17 @@ export class Member {
   stop(error: ServeError | null = null): void {
     if (this.phase === 'stopping') return;
     this.phase = 'stopping';
-    this.forming.close();
+    this.formationController.close();
     this.publish();
     const finish = (): void => {
       this.listener?.close();
       this.ticker?.cancel();
       this.port.close();
       this.servers.close();
-      this.admitter.close();
+      this.admissionController.close();
       this.schedule.close();
       this.peers.watch([]);
-      this.onEnd(error);
+      this.onStopped(error);
     };
     this.servers.stop(finish);
   }
@@ -357,15 +364,15 @@ export class Member {
     return { request: (receiver) => this.exchange.request(receiver), onChange: this.schedule.onEvent };
   }
 
-  private createAdmitter(): Admitter {
-    const { machine, settings, folder, log, schedule } = this;
+  private createAdmissionController(): AdmissionController {
+    const { machine, settings, memberDirectory, log, schedule } = this;
     const onSecretChange = (): void => {
       this.peers.watch([]);
       this.schedule.onEvent();
     };
-    return new Admitter(
-      { machine, settings, folder, log, schedule },
-      { ...this.peersOwner(), onSecretChange, ownRunId: this.runId },
+    return new AdmissionController(
+      { machine, settings, memberDirectory, log, schedule },
+      { ...this.peersOwner(), onSecretChange, localRunId: this.runId },
     );
   }
 
@@ -373,17 +380,17 @@ export class Member {
     const { schedule, settings } = this;
     if (this.listener === null) return;
     this.isSettled = false;
-    settings.list = settings.presentList?.() ?? settings.list;
-    this.work();
+    settings.list = settings.currentList?.() ?? settings.list;
+    this.reconcileMembership();
     this.publish();
-    const isAnySlow = this.servers.supervisors.some(({ serverWatch }) => serverWatch.isUnsettled);
-    if (!this.isSettled || isAnySlow || this.administrator.hasWork)
+    const isAnySlow = this.servers.supervisors.some(({ stallMonitor }) => stallMonitor.isSlowOrStalled);
+    if (!this.isSettled || isAnySlow || this.accessCoordinator.hasWork)
       schedule.wakeAt(schedule.monotonicMs() + RECONCILE_RETRY_MS);
   }
 
   private publish(): void {
-    if (this.exchange.publish(this.groupView)) this.schedule.noteChange();
-    this.admitter.ownPlaces.refresh();
+    if (this.exchange.publish(this.groupView)) this.schedule.resetBackoff();
+    this.admissionController.selfProbes.refresh();
     for (const subscriber of this.subscribers) subscriber();
   }
 
@@ -394,8 +401,8 @@ export class Member {
     const ticksPerHeartbeat = Math.ceil(HEARTBEAT_MS / checkMs);
     let ticks = 0;
     this.ticker = this.machine.platform.timers.every(Math.floor(HEARTBEAT_MS / ticksPerHeartbeat), () => {
-      for (const { serverWatch } of this.servers.supervisors)
-        if (serverWatch.readPulse()) this.schedule.onEvent();
+      for (const { stallMonitor } of this.servers.supervisors)
+        if (stallMonitor.readWorkHeartbeat()) this.schedule.onEvent();
       if (++ticks % ticksPerHeartbeat === 0) this.heartbeat();
     });
   }
@@ -404,54 +411,54 @@ export class Member {
     const { settings } = this;
     const { supervisors } = this.servers;
     this.peers.heartbeat();
-    this.admitter.ownPlaces.heartbeat();
+    this.admissionController.selfProbes.heartbeat();
     const isQuiet = this.isSettled && (this.proxy?.counters.clients ?? 0) === 0;
     for (const supervisor of supervisors) supervisor.heartbeat(this.phase === 'running', isQuiet);
-    if (this.phase === 'running' && this.servers.haveBegun && this.peers.reports.length > 0)
+    if (this.phase === 'running' && this.servers.haveStarted && this.peers.reports.length > 0)
       this.generations.heartbeat(this.peers.contacts, this.servers.activity);
     // Files and measurements change without an event, so the heartbeat polls them.
     this.schedule.sample([
       settings.passwords(),
-      settings.presentList?.(),
+      settings.currentList?.(),
       supervisors.map(({ fitness, usedBytes }) => [fitness.report, usedBytes]),
     ]);
   }
 
-  private work(): void {
+  private reconcileMembership(): void {
     for (const { server, shard } of this.servers.supervisors)
-      this.exchange.slowLog.takeOwn(
+      this.exchange.slowLog.addLocal(
         server?.view?.slowLog ?? null,
         serverName(this.settings.self, shard?.number),
       );
-    this.administer();
+    this.reconcileAccess();
     if (this.phase === 'stopping') return;
-    this.servers.watch(this.groupView?.own ?? this.report, this.groupView);
-    const { group } = this.folder.state;
-    this.folderTrouble = null;
+    this.servers.watch(this.groupView?.localMember ?? this.report, this.groupView);
+    const { group } = this.memberDirectory.state;
+    this.directoryError = null;
     try {
-      if (this.repair.recoversState()) this.resume();
-      else if (group === null) this.form();
-      else this.keep(group);
+      if (this.repair.tryRecoverState()) this.resume();
+      else if (group === null) this.reconcileFormation();
+      else this.reconcileGroup(group);
     } catch (error) {
       if (error instanceof ServeError) return this.stop(error);
       // Not fatal, because the running components do not need the file, and the next reconciliation reads it again.
       if (!isSystemError(error)) throw error;
       const text = `${this.settings.self} cannot use its data directory: ${error.message}. It resumes automatically once that is fixed.`;
-      this.folderTrouble = { title: 'A member cannot use its data directory', text, command: null };
-      this.tell([]);
+      this.directoryError = { title: 'A member cannot use its data directory', text, command: null };
+      this.reportConditions([]);
     }
-    this.addresses.follow(this.peers.contacts, this.exchange.visitors.names);
+    this.addresses.follow(this.peers.contacts, this.exchange.unlistedMembers.names);
   }
 
   /** Tracks the master, and advances changes of users and settings. This continues during a shutdown, because clients wait for it. */
-  private administer(): void {
-    const { group } = this.folder.state;
+  private reconcileAccess(): void {
+    const { group } = this.memberDirectory.state;
     for (const { access, server } of this.servers.supervisors) access.attach(server);
     const groupView = (this.groupView = group && new GroupView(this.report, group, this.peers.contacts));
     // A server's clock must be corrected before the access coordinator lets the server accept clients.
     if (groupView !== null)
       for (const { supervisor, local } of this.servers.placedIn(groupView)) supervisor.followMaster(local);
-    this.administrator.reconcile(groupView);
+    this.accessCoordinator.reconcile(groupView);
   }
 
   /**
@@ -459,70 +466,74 @@ export class Member {
    * @throws ServeError
    */
   private resume(): void {
-    this.log.notice(`${this.folder.statePath} is valid again.`);
-    this.admitter.close();
-    this.admitter = this.createAdmitter();
-    checkFolder(this.folder, this.settings);
+    this.log.notice(`${this.memberDirectory.statePath} is valid again.`);
+    this.admissionController.close();
+    this.admissionController = this.createAdmissionController();
+    checkMemberDirectory(this.memberDirectory, this.settings);
     this.peers.watch([]);
     this.schedule.onEvent();
   }
 
-  private form(): void {
+  private reconcileFormation(): void {
     const { self, list } = this.settings;
     this.peers.watch(list.names.filter((name) => name !== self));
-    if (this.forming.isBusy) return;
-    this.forming.searchFiles();
-    const notes = this.forming.reconcile(this.report);
-    if (notes === null) this.tell([]);
-    else this.notes.replace(notes);
+    if (this.formationController.isBusy) return;
+    this.formationController.searchFiles();
+    const conditions = this.formationController.reconcile(this.report);
+    if (conditions === null) this.reportConditions([]);
+    else this.conditions.replace(conditions);
   }
 
-  private keep(group: Group): void {
-    const { settings, servers, admitter } = this;
+  private reconcileGroup(group: Group): void {
+    const { settings, servers, admissionController } = this;
     const groupView = new GroupView(this.report, group, this.peers.contacts);
-    const formerNames = admitter.formerNames.filter((name) => name !== settings.self);
+    const formerNames = admissionController.formerNames.filter((name) => name !== settings.self);
     this.peers.watch([
-      ...namesToAsk(groupView, this.exchange.visitors.names),
+      ...membersToWatch(groupView, this.exchange.unlistedMembers.names),
       ...formerNames,
       ...this.departure.successors,
     ]);
     if (this.phase === 'retired') return;
-    if (groupView.isStranger) return this.stop(this.strangerError());
+    if (groupView.isInWrongGroup) return this.stop(this.wrongGroupError());
     const isBehind = this.secretController.adopt(groupView.contacts);
-    if (!servers.haveBegun) return isBehind ? undefined : this.begin(groupView);
-    if (!isBehind && !admitter.keeps(groupView)) return this.withdraw();
+    if (!servers.haveStarted) return isBehind ? undefined : this.startIfAdmitted(groupView);
+    if (!isBehind && !admissionController.staysAdmitted(groupView)) return this.withdraw();
     if (this.generations.isRolledBack(groupView.contacts)) return this.withdraw();
     this.passwords.learn(groupView);
-    this.users.notePasswords(this.passwords.acceptedHashes);
+    this.users.recordPasswords(this.passwords.acceptedHashes);
     const { proxy } = servers;
-    const notes = servers.reconcile(groupView);
+    const conditions = servers.reconcile(groupView);
     const processes = servers.supervisors.flatMap(({ server }) => server ?? []);
-    const datasetNotes = this.datasets.reconcile(groupView, processes);
+    const datasetConditions = this.datasets.reconcile(groupView, processes);
     this.secretController.reconcile(groupView, this.passwords.retirements);
-    this.isSettled = servers.work('every') && groupView.health === 'healthy';
-    this.tell([
-      ...datasetNotes,
-      ...notes,
-      ...this.relay.notes,
-      ...admitter.notes,
-      ...disagreements(groupView),
-      ...this.exchange.visitors.notes(groupView),
+    this.isSettled = servers.areServing('every') && groupView.health === 'healthy';
+    this.reportConditions([
+      ...datasetConditions,
+      ...conditions,
+      ...this.relay.conditions,
+      ...admissionController.conditions,
+      ...peerConditions(groupView),
+      ...this.exchange.unlistedMembers.conditions(groupView),
     ]);
-    this.groupLog.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
+    this.groupLogger.reconcile(groupView, proxy?.counters.pausedMs ?? 0);
     if (settings.refusesWhenCutOff === true && proxy !== null)
-      this.cutOff.reconcile(groupView, servers.work('some'), proxy);
+      this.partitionGuard.reconcile(groupView, servers.areServing('some'), proxy);
     if (this.departure.reconcile(groupView, servers.single?.server ?? null)) this.withdraw();
   }
 
   /** Starts the member's components if it is admitted to the group. */
-  private begin(groupView: GroupView): void {
-    const { admitter } = this;
-    const isHeldBack = this.departure.holdsBack(groupView);
-    if (!admitter.admits(groupView))
-      return this.tell(admitter.objection === null ? [...admitter.notes, ...disagreements(groupView)] : []);
-    if (isHeldBack) return this.tell([]);
-    const obstacles = this.departure.prepareReturn(groupView);
-    if (obstacles !== null) return this.tell(obstacles);
+  private startIfAdmitted(groupView: GroupView): void {
+    const { admissionController } = this;
+    const isHeldBack = this.departure.blocksStart(groupView);
+    if (!admissionController.admits(groupView))
+      return this.reportConditions(
+        admissionController.blocker === null
+          ? [...admissionController.conditions, ...peerConditions(groupView)]
+          : [],
+      );
+    if (isHeldBack) return this.reportConditions([]);
+    const blockers = this.departure.prepareReturn(groupView);
+    if (blockers !== null) return this.reportConditions(blockers);
     // Adopts the newest layout first, because a server that the group has removed in the meantime must not start.
     if (this.servers.layouts?.adopt(groupView) === true) return;
     if (this.generations.isRolledBack(groupView.contacts)) {
@@ -530,20 +541,20 @@ export class Member {
       this.generations.distrustFiles(groupView.contacts);
     }
     this.passwords.learn(groupView);
-    this.servers.begin(groupView.group);
+    this.servers.start(groupView.group);
     this.schedule.onEvent();
   }
 
-  private get trouble(): Trouble | undefined {
-    return this.admitter.objection ?? this.repair.trouble ?? this.folderTrouble ?? undefined;
+  private get blocker(): Blocker | undefined {
+    return this.admissionController.blocker ?? this.repair.blocker ?? this.directoryError ?? undefined;
   }
 
-  private tell(notes: readonly Note[]): void {
-    const { trouble } = this;
-    this.notes.replace(trouble === undefined ? notes : [noteOf(trouble), ...notes]);
+  private reportConditions(conditions: readonly MemberCondition[]): void {
+    const { blocker } = this;
+    this.conditions.replace(blocker === undefined ? conditions : [blockerCondition(blocker), ...conditions]);
   }
 
-  private strangerError(): ServeError {
+  private wrongGroupError(): ServeError {
     const text = `the directory ${this.settings.directory} belongs to a different group than the other members. If this directory has your data, the others may have formed a new group on empty or unmounted volumes: stop them, and start them with their own directories. Otherwise move this one away to join their group.`;
     return new ServeError('BAD_FOLDER', text);
   }
@@ -551,7 +562,7 @@ export class Member {
   /** Stops the components. The member keeps responding to its peers, and restarts the components when it is admitted again. */
   private withdraw(): void {
     this.phase = 'retired';
-    this.tell([]);
+    this.reportConditions([]);
     this.servers.stop(() => {
       if (this.phase !== 'retired') return;
       this.servers.reset();
@@ -559,24 +570,24 @@ export class Member {
     });
   }
 
-  private takeOrder(request: AdminRequest, done: AdminCallback): void {
+  private handleAdminCommand(request: AdminRequest, done: AdminCallback): void {
     if (!LOSSY_COMMANDS.includes(request.order))
-      return executeAdminCommand(this.orderContext(), request, done);
+      return executeAdminCommand(this.adminContext(), request, done);
     // Refreshes the reports first, because a member with more of the data may have returned since the last ones.
     this.peers.afterRound(() =>
-      executeAdminCommand(this.orderContext(), request, (refusal, results) =>
-        refusal === null ? this.datasets.noteLoss(() => done(null, results)) : done(refusal),
+      executeAdminCommand(this.adminContext(), request, (refusal, results) =>
+        refusal === null ? this.datasets.recordLoss(() => done(null, results)) : done(refusal),
       ),
     );
   }
 
-  private orderContext(): AdminContext {
-    const { report, secretController, admitter } = this;
+  private adminContext(): AdminContext {
+    const { report, secretController, admissionController } = this;
     return {
-      ...this.parts,
+      ...this.components,
       report,
       secretController,
-      admitter,
+      admissionController,
       isRunning: this.phase === 'running',
       onChange: this.schedule.onEvent,
     };

@@ -10,10 +10,10 @@ import type { Pacer } from './links/pacer.js';
 import type { InputQueue } from './paced-input.js';
 import type { ScriptStore } from './script-store.js';
 import type { LinkPool } from './servers/link-pool.js';
-import type { Term } from './servers/watched-server.js';
+import type { ServerIncarnation } from './servers/watched-server.js';
 import type { CompleteSettings } from './settings.js';
 import type { TrackingPeer } from './state/tracking.js';
-import type { WaitHistogram } from './waits.js';
+import type { LatencyHistogram } from './latencies.js';
 
 export type ProxyPlatform = Pick<
   Platform,
@@ -29,7 +29,7 @@ export interface ProxyContext {
   readonly credentials: Credentials;
   readonly log: Logger;
   readonly counters: ProxyCounters;
-  readonly waits: WaitHistogram;
+  readonly latencies: LatencyHistogram;
   readonly memory: MemoryAccount;
   readonly oversized: OversizedCommands;
   readonly scripts: ScriptStore;
@@ -38,7 +38,7 @@ export interface ProxyContext {
   readonly clientInputs: InputQueue;
   readonly linkInputs: InputQueue;
   /** Spreads out the reconnections of idle clients that need to resume their sessions. */
-  readonly idleReturns: Pacer;
+  readonly idleReconnects: Pacer;
   /** Clients by the id that a server has reported to them, which is how CLIENT TRACKING names a client. */
   readonly clientsById: Map<number, TrackingPeer>;
   /** By server address: when the server's member last reported that it is running a slow command. */
@@ -46,7 +46,7 @@ export interface ProxyContext {
   /** Why no master can be expected without an operator; null while one can. */
   outage: string | null;
   /** The server incarnations that do not support the command SESSION. */
-  readonly termsWithoutSessions: WeakSet<Term>;
+  readonly incarnationsWithoutSessions: WeakSet<ServerIncarnation>;
 }
 
 /** Whether this many bytes exceed what the proxy keeps for a client in one buffer. */

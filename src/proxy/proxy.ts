@@ -7,7 +7,7 @@ import { knobsOf } from '../base/platform/knobs.js';
 import type { Connection, Network, Timer } from '../base/platform/platform.js';
 import type { AcceptedClient } from './clients/accepted-client.js';
 import { ProxyClient } from './clients/proxy-client.js';
-import { largestCommandBytes, OversizedCommands } from './cluster/oversized-commands.js';
+import { commandLimitBytes, OversizedCommands } from './cluster/oversized-commands.js';
 import { ClusterClient } from './cluster/cluster-client.js';
 import { ShardMap } from './cluster/map/shard-map.js';
 import { VisibleIds } from './cluster/visible-ids.js';
@@ -16,7 +16,7 @@ import { newCounters, type ProxyCounters } from './counters.js';
 import type { ProxyError } from './errors.js';
 import { FailureLog } from './failure-log.js';
 import { Pacer } from './links/pacer.js';
-import { TOO_MANY_CLIENTS } from './own-replies.js';
+import { TOO_MANY_CLIENTS } from './proxy-replies.js';
 import { InputQueue } from './paced-input.js';
 import { Ports, type Port } from './ports.js';
 import { ScriptStore } from './script-store.js';
@@ -25,7 +25,7 @@ import { MasterRoute } from './servers/master-route.js';
 import { ReplicaRoute } from './servers/replica-route.js';
 import type { Route } from './servers/route.js';
 import { withDefaults, type ProxySettings } from './settings.js';
-import { WaitHistogram } from './waits.js';
+import { LatencyHistogram } from './latencies.js';
 import { BufferPool } from './framing/buffer-pool.js';
 
 /** How often the servers are asked for their role and offset. */
@@ -35,7 +35,7 @@ const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
 export class Proxy {
   readonly counters: ProxyCounters = newCounters();
-  readonly waits = new WaitHistogram();
+  readonly latencies = new LatencyHistogram();
   /** The addresses that were bound; null before the start, and without that port. */
   address: HostAndPort | null = null;
   replicaAddress: HostAndPort | null = null;
@@ -68,7 +68,7 @@ export class Proxy {
     const knobs = knobsOf(platform);
     const complete = withDefaults(settings, knobs);
     // This also limits the free buffers that the pool keeps for reuse.
-    const plentyBytes = complete.maxTotalBytes / 8;
+    const preallocationLimitBytes = complete.maxTotalBytes / 8;
     this.context = {
       platform,
       settings: complete,
@@ -80,36 +80,36 @@ export class Proxy {
       ),
       log,
       counters: this.counters,
-      waits: this.waits,
+      latencies: this.latencies,
       memory: {
         usedBytes: 0,
-        plentyBytes,
-        pool: new BufferPool(platform.timers, knobs.sharedBufferBytes, plentyBytes),
+        preallocationLimitBytes,
+        pool: new BufferPool(platform.timers, knobs.sharedBufferBytes, preallocationLimitBytes),
       },
       oversized: new OversizedCommands(
         platform,
         settings.maxClientBytes ??
-          Math.max(complete.maxClientBytes, largestCommandBytes(platform.memory.limitBytes())),
+          Math.max(complete.maxClientBytes, commandLimitBytes(platform.memory.limitBytes())),
       ),
       scripts: new ScriptStore(),
       links: new LinkPool(),
       clientInputs: new InputQueue(platform),
       linkInputs: new InputQueue(platform),
-      idleReturns: new Pacer(platform.timers),
+      idleReconnects: new Pacer(platform.timers),
       clientsById: new Map(),
       busyAtMs: new Map(),
       outage: null,
-      termsWithoutSessions: new WeakSet(),
+      incarnationsWithoutSessions: new WeakSet(),
     };
     this.failureLog = new FailureLog(this.counters, log);
     const sentinelPlatform = { timers: platform.timers, network: sentinelNetwork };
     this.servers =
       settings.cluster === undefined
         ? new MasterRoute(this.context, sentinelPlatform, this.pollIntervalMs, {
-            onChange: () => this.tellClients(),
+            onChange: () => this.notifyClients(),
             onMasterReport: (...report) => this.replicaRoute?.onMasterReport(...report),
           })
-        : new ShardMap(this.context, settings.cluster, () => this.tellClients());
+        : new ShardMap(this.context, settings.cluster, () => this.notifyClients());
   }
 
   /** The master that clients use; null while there is none. In a cluster it is that of slot 0, and null while any shard has none. */
@@ -135,7 +135,7 @@ export class Proxy {
     const { context, servers } = this;
     this.timers.push(context.platform.timers.every(TICK_INTERVAL_MS, () => this.tick()));
     if (context.settings.replicaPort !== undefined && servers instanceof MasterRoute)
-      this.replicaRoute = new ReplicaRoute(context, servers, this.pollIntervalMs, () => this.tellClients());
+      this.replicaRoute = new ReplicaRoute(context, servers, this.pollIntervalMs, () => this.notifyClients());
     this.ports = new Ports(context, this.wantedPorts());
     this.admitClients(callback);
   }
@@ -151,9 +151,9 @@ export class Proxy {
    */
   useCluster(seeds: readonly HostAndPort[]): void {
     if (this.servers instanceof ShardMap) return void (this.servers.seeds = seeds);
-    const waiting = [...this.clients].flatMap((client) => client.surrender() ?? []);
+    const waiting = [...this.clients].flatMap((client) => client.detach() ?? []);
     this.servers.stop();
-    this.servers = new ShardMap(this.context, seeds, () => this.tellClients());
+    this.servers = new ShardMap(this.context, seeds, () => this.notifyClients());
     this.counters.connections -= waiting.length;
     for (const { connection, input } of waiting) {
       this.accept(connection, this.servers);
@@ -162,16 +162,16 @@ export class Proxy {
   }
 
   /** Sets the reason given in the errors of commands that time out before {@link findServers} is called. */
-  explainWait(reason: string): void {
+  setWaitReason(reason: string): void {
     if (this.servers instanceof ShardMap) this.servers.problem = reason;
     else this.servers.discoveryProblem = reason;
   }
 
   /** Sets or clears a known outage. During one, commands that find no master fail quickly, because waiting would not help. */
-  noteOutage(reason: string | null): void {
+  setOutage(reason: string | null): void {
     if (reason === this.context.outage) return;
     this.context.outage = reason;
-    this.tellClients();
+    this.notifyClients();
   }
 
   /** Ends all connections and closes the ports, because a client tries its next address only if it cannot connect. */
@@ -204,8 +204,8 @@ export class Proxy {
   }
 
   /** Sets the master from outside (see `isMasterExternal`). The server still has to confirm its role. */
-  tellMaster(master: HostAndPort): void {
-    if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.tell(master);
+  setMaster(master: HostAndPort): void {
+    if (this.servers instanceof MasterRoute && this.phase !== 'stopped') this.servers.setMaster(master);
   }
 
   /** Sets whether the owner is pushing the master. If not, the proxy polls its `durableServers` even while it has a master. */
@@ -218,12 +218,12 @@ export class Proxy {
   }
 
   /** Reports that a server is stuck in a command. If the server is replaced, that command is not sent to its successor. */
-  noteStall(server: HostAndPort, stall: StalledCommand): void {
-    for (const client of this.clients) client.noteStall(server, stall);
+  onStall(server: HostAndPort, stall: StalledCommand): void {
+    for (const client of this.clients) client.onStall(server, stall);
   }
 
   /** Reports that a server is running a slow command, so that its silence is not mistaken for dead connections. */
-  noteBusy(server: HostAndPort): void {
+  onServerBusy(server: HostAndPort): void {
     this.context.busyAtMs.set(formatAddress(server), this.context.platform.clock.monotonicMs());
   }
 
@@ -310,7 +310,7 @@ export class Proxy {
     this.failureLog.flush();
   }
 
-  private tellClients(): void {
+  private notifyClients(): void {
     for (const client of this.clients) client.onRouteChange();
     this.onRouteChange?.();
   }

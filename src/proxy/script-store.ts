@@ -1,7 +1,7 @@
 /** The scripts that servers have accepted through this proxy. A new master gets them, so that EVALSHA goes on working. */
 import type { Platform } from '../base/platform/platform.js';
 import { BytesSet } from '../base/resp/bytes-map.js';
-import { LOAD_EVICTABLE } from '../base/resp/observers.js';
+import { LOAD_EVICTABLE } from '../base/resp/well-known-names.js';
 
 const MAX_TOTAL_BYTES = 16 * 1024 * 1024;
 /** The limit for remembered EVAL scripts, so that an application that generates a script for each call cannot delay a failover. */
@@ -48,7 +48,7 @@ export class ScriptStore {
     });
   }
 
-  notePinned(sources: readonly string[]): void {
+  recordPinned(sources: readonly string[]): void {
     for (const source of sources) {
       if (this.loaded.has(source) || this.pinned.has(source)) continue;
       this.pinned.add(source);

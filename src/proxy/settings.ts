@@ -57,13 +57,13 @@ export interface ProxySettings extends ProxyBasics {
   /** Rewrites the arguments of a client's accepted AUTH for later links, so that the client survives a change of its password. */
   readonly renewLogin?: (login: readonly string[]) => readonly string[];
   /** Whether one node of the cluster passes this command on to all others, as the members of `vedette serve` do. */
-  readonly isSpreadByNodes?: (args: readonly string[]) => boolean;
+  readonly isPropagatedByNodes?: (args: readonly string[]) => boolean;
   /** Reach the nodes of a cluster by the host names that they announce, because their certificates have these. */
   readonly usesHostNames?: boolean;
   /** The stable name of the shard whose node announces this address. A shard without one is named by its slots. */
   readonly shardNameAt?: (node: HostAndPort) => string | undefined;
   /** The proxy queries no sentinels, because its owner calls `setMaster`. */
-  readonly isToldMaster?: boolean;
+  readonly isMasterExternal?: boolean;
   /**
    * Only the nodes of one cluster accept the proxy's login, as under `vedette serve`. The cluster then need not be recognized by its node
    * ids.
@@ -81,7 +81,7 @@ export interface ProxySettings extends ProxyBasics {
 }
 
 /** The lowest `maxReplicaLagMs`, because polling cannot measure a shorter lag. */
-export const LEAST_REPLICA_LAG_MS = 40;
+export const MIN_REPLICA_LAG_MS = 40;
 
 export const DEFAULTS = {
   sentinels: [] as readonly HostAndPort[],

@@ -5,18 +5,18 @@
 import { memoryLimitBytes } from '../base/config/memory-limit.js';
 import type { Server } from '../engine/server/server.js';
 
-const LEAST_BYTES = 16 * 1024;
-const MOST_BYTES = 64 * 1024 * 1024;
-const SHARE_OF_MAXMEMORY = 1 / 16;
+const MIN_DERIVED_BYTES = 16 * 1024;
+const MAX_DERIVED_BYTES = 64 * 1024 * 1024;
+const MAXMEMORY_FRACTION = 1 / 16;
 /** The backlog's fraction of the memory of the machine or container, if `maxmemory` is not set. */
-const SHARE_OF_LIMIT = 1 / 32;
+const MEMORY_LIMIT_FRACTION = 1 / 32;
 
 export function derivedBacklogBytes(limitBytes: number): number {
-  return clamped(limitBytes * SHARE_OF_MAXMEMORY);
+  return clamped(limitBytes * MAXMEMORY_FRACTION);
 }
 
 function clamped(bytes: number): number {
-  return Math.max(LEAST_BYTES, Math.min(MOST_BYTES, Math.floor(bytes)));
+  return Math.max(MIN_DERIVED_BYTES, Math.min(MAX_DERIVED_BYTES, Math.floor(bytes)));
 }
 
 export function followBacklogSize({ config, platform }: Server, resize: (sizeBytes: number) => void): void {
@@ -33,7 +33,7 @@ export function followBacklogSize({ config, platform }: Server, resize: (sizeByt
         const sizeBytes =
           limitBytes > 0
             ? derivedBacklogBytes(limitBytes)
-            : clamped(platform.memory.limitBytes() * SHARE_OF_LIMIT);
+            : clamped(platform.memory.limitBytes() * MEMORY_LIMIT_FRACTION);
         config.assign('repl-backlog-size', sizeBytes);
       }
       appliedBytes = values['repl-backlog-size'];

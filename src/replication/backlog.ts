@@ -8,10 +8,10 @@
  *
  * The blocks in the middle of a large command are views of the command's own buffer, and each holds a reference to that buffer.
  */
-import { allocateBytes, copyBytes, equalBytes, withView } from '../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, equalBytes, withView } from '../base/resp/buffer-operations.js';
 import type { Request } from '../base/resp/request.js';
 import type { SharedBuffer } from '../base/resp/shared-buffer.js';
-import { blockCounts, isLeaving } from '../data/keyspace/store/blocks.js';
+import { blockCounts, shouldRelocate } from '../data/keyspace/store/blocks.js';
 import { BlockPool, isOverflow } from './block-pool.js';
 import { advance, toOffset, type Offset } from './identity.js';
 
@@ -179,14 +179,14 @@ export class Backlog {
   }
 
   private appendCopy(bytes: Buffer, start: number, end: number): void {
-    let taken = start;
-    while (taken < end) {
+    let copiedUpTo = start;
+    while (copiedUpTo < end) {
       if (this.tail.used === this.tail.capacity) this.addBlock(new Block(this.tail.end, this.pool));
       const { tail } = this;
-      const copied = Math.min(end - taken, tail.capacity - tail.used);
-      copyBytes(bytes, taken, tail.bytes, tail.used, copied);
+      const copied = Math.min(end - copiedUpTo, tail.capacity - tail.used);
+      copyBytes(bytes, copiedUpTo, tail.bytes, tail.used, copied);
       tail.used += copied;
-      taken += copied;
+      copiedUpTo += copied;
     }
   }
 
@@ -208,7 +208,7 @@ export class Backlog {
       this.capacityBytes -= head.capacity;
       this.head = head.next;
       if (head.shared !== null) this.release(head, head.shared);
-      else if (head.pool === this.pool) head.pool.giveBack(head.bytes, head.isReusable);
+      else if (head.pool === this.pool) head.pool.release(head.bytes, head.isReusable);
     }
   }
 
@@ -225,7 +225,7 @@ export class Backlog {
     for (let block: Block | null = this.head; block !== null && leftBytes > 0; block = block.next) {
       const { shared, pool, capacity } = block;
       if (shared === null || block.readers > 0 || !block.isReusable) continue;
-      if (shared !== trimmed && !isLeaving(shared.bytes)) continue;
+      if (shared !== trimmed && !shouldRelocate(shared.bytes)) continue;
       const bytes = pool === this.pool ? pool.take() : allocateBytes(capacity);
       bytes.set(block.bytes);
       block.bytes = bytes;

@@ -4,14 +4,14 @@
  * The C library does not return freed buffers of this size to the system. So the blocks for the configured size are permanent, and reused.
  * The overflow blocks for a lagging replica are cut from large slabs, which the system does get back when the lag is over.
  */
-import { allocateBytes, withView } from '../base/resp/byte-ranges.js';
+import { allocateBytes, withView } from '../base/resp/buffer-operations.js';
 import { blockCounts, usesRegions } from '../data/keyspace/store/blocks.js';
-import { MAX_PREPARED_BYTES, SMALLEST_REGION_BYTES } from '../data/keyspace/store/regions.js';
+import { MAX_PREPARED_BYTES, MIN_REGION_BYTES } from '../data/keyspace/store/regions.js';
 
 /** The blocks per slab in a process that runs more than a server, such as an embedding application. */
 const BLOCKS_PER_SMALL_SLAB = 16;
 /** The permanent blocks exceed the configured backlog size by this fraction, for the usual lag of replicas. */
-const LAG_SHARE = 1 / 4;
+const LAG_FRACTION = 1 / 4;
 /**
  * Pages are not prefaulted for a stream that uses fewer blocks than this between two runs, because its page faults are too few to matter.
  */
@@ -27,19 +27,19 @@ export class BlockPool {
   private readonly freePermanent: Buffer[] = [];
   private freeOverflow: Buffer[] = [];
   /** The part of the newest slab that was never used. Its pages take no memory. */
-  private slabRest: Buffer | null = null;
+  private slabRemainder: Buffer | null = null;
   private slabBytes = 0;
 
   constructor(
     readonly blockBytes: number,
     backlogBytes: number,
   ) {
-    this.maxPermanentCount = Math.ceil((backlogBytes * (1 + LAG_SHARE)) / blockBytes) + 2;
+    this.maxPermanentCount = Math.ceil((backlogBytes * (1 + LAG_FRACTION)) / blockBytes) + 2;
   }
 
   /** The memory of the slabs that has been used so far. */
   get overflowBytes(): number {
-    return this.slabBytes - (this.slabRest?.length ?? 0);
+    return this.slabBytes - (this.slabRemainder?.length ?? 0);
   }
 
   /** Periodic work while the backlog fills for the first time: touches the next blocks now, so that no client waits for their pages. */
@@ -70,7 +70,7 @@ export class BlockPool {
   }
 
   /** @param isReusable false if a socket may still read the buffer */
-  giveBack(bytes: Buffer, isReusable: boolean): void {
+  release(bytes: Buffer, isReusable: boolean): void {
     if (isReusable) (isOverflow(bytes) ? this.freeOverflow : this.freePermanent).push(bytes);
     else if (!isOverflow(bytes)) this.permanentCount--;
   }
@@ -79,7 +79,7 @@ export class BlockPool {
   releaseOverflow(): void {
     blockCounts.garbageBytes += this.slabBytes;
     this.freeOverflow = [];
-    this.slabRest = null;
+    this.slabRemainder = null;
     this.slabBytes = 0;
   }
 
@@ -88,14 +88,14 @@ export class BlockPool {
     this.overflowCount++;
     const free = this.freeOverflow.pop();
     if (free !== undefined) return free;
-    if (this.slabRest === null || this.slabRest.length < blockBytes) {
-      this.slabRest = Buffer.allocUnsafeSlow(
-        usesRegions() ? SMALLEST_REGION_BYTES : BLOCKS_PER_SMALL_SLAB * blockBytes,
+    if (this.slabRemainder === null || this.slabRemainder.length < blockBytes) {
+      this.slabRemainder = Buffer.allocUnsafeSlow(
+        usesRegions() ? MIN_REGION_BYTES : BLOCKS_PER_SMALL_SLAB * blockBytes,
       );
-      this.slabBytes += this.slabRest.length;
+      this.slabBytes += this.slabRemainder.length;
     }
-    const bytes = withView(this.slabRest.subarray(0, blockBytes));
-    this.slabRest = this.slabRest.subarray(blockBytes);
+    const bytes = withView(this.slabRemainder.subarray(0, blockBytes));
+    this.slabRemainder = this.slabRemainder.subarray(blockBytes);
     return bytes;
   }
 }

@@ -27,7 +27,7 @@ export interface FailoverOptions {
     /** Whether this replica, which has all writes, becomes the target. */
     readonly choose: (session: ReplicaSession) => boolean;
     /** Called with null after the switchover, or with the reason for its abort. */
-    readonly onEnd: (problem: string | null) => void;
+    readonly onEnd: (error: string | null) => void;
   };
 }
 
@@ -52,7 +52,7 @@ type FailoverState =
       readonly options: FailoverOptions;
       readonly timer: Timer | null;
       /** The offset before REPLCONF GETACK, which the replicas' acknowledgements do not include; null if none was sent. */
-      readonly askedAt: Offset | null;
+      readonly ackRequestOffset: Offset | null;
     }
   | { readonly kind: 'handing-over'; readonly target: FailoverTarget; readonly timer: Timer | null }
   /** The new master has accepted. Paused clients wait until they can find it. */
@@ -92,7 +92,7 @@ export class CoordinatedFailover {
   }
 
   /** This server has begun to follow the new master, which has not replied to PSYNC yet. */
-  get isHandingOver(): boolean {
+  get isSwitchingOver(): boolean {
     return this.state.kind === 'handing-over';
   }
 
@@ -106,9 +106,9 @@ export class CoordinatedFailover {
     this.server.log.notice(`FAILOVER requested to ${whom}.`);
     const timer =
       timeoutMs === 0 ? null : this.server.platform.timers.after(timeoutMs, () => this.onTimeout());
-    const askedAt = this.needsAcks(options) ? this.role.offset : null;
-    if (askedAt !== null) this.role.requestAcks();
-    this.state = { kind: 'waiting', options, timer, askedAt };
+    const ackRequestOffset = this.needsAcks(options) ? this.role.offset : null;
+    if (ackRequestOffset !== null) this.role.requestAcks();
+    this.state = { kind: 'waiting', options, timer, ackRequestOffset };
     this.shutdown = options.shutdown;
     this.advance = { offset: -1, atMs: this.server.steadyClock.nowMs() };
     this.server.pause.begin('failover', Infinity, true);
@@ -128,9 +128,10 @@ export class CoordinatedFailover {
   /** Checks whether a replica has acknowledged all writes. Called after acknowledgements and once per second. */
   onProgress(): void {
     if (this.state.kind !== 'waiting') return;
-    const { options, askedAt } = this.state;
+    const { options, ackRequestOffset } = this.state;
     const { target } = options;
-    const needed = askedAt === null ? this.role.offset : Math.max(askedAt, this.role.lastWriteOffset);
+    const needed =
+      ackRequestOffset === null ? this.role.offset : Math.max(ackRequestOffset, this.role.lastWriteOffset);
     const nowMs = this.server.steadyClock.nowMs();
     for (const session of this.replicas.all()) {
       if (target !== null && this.replicas.find(target.host, target.port) !== session) continue;
@@ -138,7 +139,7 @@ export class CoordinatedFailover {
       if (!session.hasApplied(needed) || this.shutdown?.choose(session) === false) continue;
       const found = this.role.addressOf(session);
       this.server.log.notice(`Failover target ${found.host}:${found.port} is synced, failing over.`);
-      this.handOver(target ?? found);
+      this.switchOver(target ?? found);
       return;
     }
     if (this.isDurable && this.shutdown === undefined && nowMs - this.advance.atMs >= REPLY_TIMEOUT_MS)
@@ -149,7 +150,7 @@ export class CoordinatedFailover {
    * The new master has replied to PSYNC.
    * @returns false when this server is the master again and the link is closed
    */
-  onAnswered(accepted: boolean): boolean {
+  onPsyncReply(accepted: boolean): boolean {
     if (this.state.kind !== 'handing-over') return true;
     if (accepted) {
       const { target } = this.state;
@@ -188,10 +189,10 @@ export class CoordinatedFailover {
       return;
     }
     this.server.log.notice(`FAILOVER to ${target.host}:${target.port} time out exceeded, failing over.`);
-    this.handOver(target);
+    this.switchOver(target);
   }
 
-  private handOver(target: FailoverTarget): void {
+  private switchOver(target: FailoverTarget): void {
     this.cancelTimer();
     const { platform } = this.server;
     const giveUp = (): void => {
@@ -208,12 +209,12 @@ export class CoordinatedFailover {
     if ('timer' in this.state) this.state.timer?.cancel();
   }
 
-  private clear(problem: string | null): void {
+  private clear(error: string | null): void {
     const { shutdown } = this;
     this.cancelTimer();
     this.state = NONE;
     this.shutdown = undefined;
     this.server.pause.end('failover');
-    shutdown?.onEnd(problem);
+    shutdown?.onEnd(error);
   }
 }

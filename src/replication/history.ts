@@ -30,7 +30,7 @@ const MAX_ANCESTORS = 32;
 
 export class History {
   readonly stream: OutgoingStream;
-  /** The term of the last membership record of a durable group in this history, in its stored form (failover/durable/history.ts). */
+  /** The term of the last membership record of a durable group in this history, in its stored form (failover/durable/history-position.ts). */
   term: string | undefined = undefined;
   /** The lowest replica offset from which the AOF can serve a partial resynchronisation. */
   firstOffsetOnDisk: () => number = () => Infinity;
@@ -104,7 +104,7 @@ export class History {
     return forks.slice(forks.findIndex((fork) => fork.replid === replid) + 1);
   }
 
-  noteLoadedForks(replid: string, forks: readonly Fork[]): void {
+  recordLoadedForks(replid: string, forks: readonly Fork[]): void {
     this.logged = newHistory(replid as ReplicationId, forks as readonly PreviousHistory[]);
   }
 

@@ -63,7 +63,7 @@ export interface Identity {
 }
 
 /** Each promotion and each start of a master adds one earlier history. */
-const MOST_EARLIER_HISTORIES = 64;
+const MAX_EARLIER_HISTORIES = 64;
 
 /** A history without a previous one: at start, when the first backlog is created, after a full resynchronisation. */
 export function newHistory(replid: ReplicationId, earlier: readonly PreviousHistory[] = []): Identity {
@@ -75,7 +75,7 @@ export function newHistory(replid: ReplicationId, earlier: readonly PreviousHist
  * @param at the last offset that both histories share
  */
 export function branchOff(identity: Identity, replid: ReplicationId, at: Offset): Identity {
-  const earlier = forksOf(identity).slice(0, MOST_EARLIER_HISTORIES);
+  const earlier = forksOf(identity).slice(0, MAX_EARLIER_HISTORIES);
   return { replid, previous: { replid: identity.replid, end: advance(at, 1) }, earlier };
 }
 

@@ -2,7 +2,7 @@
 import type { MemberAddress } from '../failover/durable/group-record.js';
 import { listedValue, type InfoSection, type InfoWriter } from '../engine/server/info.js';
 import type { Server } from '../engine/server/server.js';
-import { writeGroupFields } from './group/group-section.js';
+import { writeGroupFields } from './group/group-info-fields.js';
 import { NO_REPLICATION_ID } from './identity.js';
 import { formatHistories } from './dataset/histories.js';
 import type { ReplicaRole } from './replica/replica-role.js';
@@ -11,7 +11,7 @@ import type { Replication } from './replication.js';
 
 /** INFO lists this many replication histories, by which a sentinel recognizes a server whose last promotions and restarts it has missed. */
 const MAX_SHOWN_HISTORIES = 8;
-const LONGEST_REASON = 400;
+const MAX_REASON_LENGTH = 400;
 
 export function replicationSection(server: Server, replication: Replication): InfoSection {
   return {
@@ -156,7 +156,7 @@ function writeHistory(info: InfoWriter, server: Server, { history, diskBacklog }
 
 /** A reason may quote keys and arguments of any length and with any bytes. */
 function printable(reason: string): string {
-  return reason.slice(0, LONGEST_REASON).replace(/[^ -~]/g, '?');
+  return reason.slice(0, MAX_REASON_LENGTH).replace(/[^ -~]/g, '?');
 }
 
 function secondsSince(sinceMs: number, nowMs: number): number {

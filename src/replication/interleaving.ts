@@ -3,7 +3,7 @@
  * of that time. Only Vedette servers support it. Pure: no network, no files.
  *
  * The replica announces a capability, and the master adds the same word to `+FULLRESYNC`. Frames follow, each with one byte for its channel
- * and four for its length. The payload frames make up the bytes of payload-framing.ts. After the frame `End` the connection carries the
+ * and four for its length. The payload frames make up the bytes of snapshot-framing.ts. After the frame `End` the connection carries the
  * stream alone, as usual.
  */
 
@@ -19,7 +19,7 @@ export const enum Channel {
 const HEADER_BYTES = 5;
 
 /** The header of a frame: its channel and its length. */
-export function partHeader(channel: Channel, lengthBytes: number): Buffer {
+export function frameHeader(channel: Channel, lengthBytes: number): Buffer {
   const header = Buffer.allocUnsafe(HEADER_BYTES);
   header.writeUInt32BE(lengthBytes, header.writeUInt8(channel));
   return header;
@@ -50,7 +50,7 @@ export class ChannelSplitter {
     for (let at = 0; at < chunk.length && !this.isStopped;) {
       if (this.remainingBytes === 0) {
         this.header[this.headerBytes++] = chunk[at++];
-        if (this.headerBytes === HEADER_BYTES) this.beginPart(chunk, at);
+        if (this.headerBytes === HEADER_BYTES) this.beginFrame(chunk, at);
         continue;
       }
       const bytes = chunk.subarray(at, at + this.remainingBytes);
@@ -66,13 +66,13 @@ export class ChannelSplitter {
     this.isStopped = true;
   }
 
-  private beginPart(chunk: Buffer, at: number): void {
+  private beginFrame(chunk: Buffer, at: number): void {
     const channel: Channel = this.header[0];
     this.headerBytes = 0;
     this.channel = channel;
     if (channel === Channel.Payload || channel === Channel.Stream) {
       this.remainingBytes = this.header.readUInt32BE(1);
-    } else if (this.header.equals(partHeader(Channel.End, 0))) {
+    } else if (this.header.equals(frameHeader(Channel.End, 0))) {
       this.stop();
       this.sink.onPayloadEnd(chunk.subarray(at));
     } else {

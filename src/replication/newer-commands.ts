@@ -29,8 +29,8 @@ const BOTH: readonly LimitedKind[] = ['redis8', 'valkey9'];
 const EVERY_VALKEY: readonly LimitedKind[] = ['valkey8', 'valkey9'];
 
 /** Redis rejects a hash field's expire time beyond this. */
-const LATEST_FIELD_EXPIRY_MS = 2 ** 46 - 1;
-const LONGEST_SHOWN_KEY = 128;
+const MAX_FIELD_EXPIRY_MS = 2 ** 46 - 1;
+const MAX_LOGGED_KEY_LENGTH = 128;
 
 /** The writes that Redis 7.0 lacks. No stock server gets one whose declaration names none. */
 const NEWER_WRITES = dataCommands.filter(
@@ -76,12 +76,12 @@ const ZERO = 48;
 const CR = 13;
 const LOWER_CASE_BIT = 0x20;
 /** Every command that has a rule has a name shorter than this. */
-export const NAME_LENGTHS = 16;
+export const NAME_LENGTH_LIMIT = 16;
 
 /** The rules by the first letter and the length of their names, so that most commands need not be parsed. */
-const CANDIDATES = Array.from({ length: 256 * NAME_LENGTHS }, (): [string, Rule][] | null => null);
+const CANDIDATES = Array.from({ length: 256 * NAME_LENGTH_LIMIT }, (): [string, Rule][] | null => null);
 for (const [name, rule] of Object.entries(RULES)) {
-  (CANDIDATES[name.charCodeAt(0) * NAME_LENGTHS + name.length] ??= []).push([name, rule]);
+  (CANDIDATES[name.charCodeAt(0) * NAME_LENGTH_LIMIT + name.length] ??= []).push([name, rule]);
 }
 
 export class NewerCommands {
@@ -91,17 +91,17 @@ export class NewerCommands {
   find(bytes: Buffer, start: number, end: number): NewerCommand | null {
     let at = start + 2;
     while (bytes[at] !== CR) at++;
-    const hasThreeWords = at === start + 2 && bytes[start + 1] === ZERO + 3;
+    const hasThreeArgs = at === start + 2 && bytes[start + 1] === ZERO + 3;
     // The line end and `$` precede the length of the name.
     at += 3;
     let nameLength = bytes[at++] - ZERO;
     while (bytes[at] !== CR) nameLength = nameLength * 10 + bytes[at++] - ZERO;
-    if (nameLength >= NAME_LENGTHS) return null;
-    const candidates = CANDIDATES[(bytes[at + 2] | LOWER_CASE_BIT) * NAME_LENGTHS + nameLength];
+    if (nameLength >= NAME_LENGTH_LIMIT) return null;
+    const candidates = CANDIDATES[(bytes[at + 2] | LOWER_CASE_BIT) * NAME_LENGTH_LIMIT + nameLength];
     // The most frequent write, SET without options, is recognised by its name length and argument count alone.
-    if (candidates === null || (hasThreeWords && nameLength === 'set'.length)) return null;
+    if (candidates === null || (hasThreeArgs && nameLength === 'set'.length)) return null;
     const { request } = this;
-    const found = request.locate(bytes, start, end) ? judge(request, candidates) : null;
+    const found = request.locate(bytes, start, end) ? applyRules(request, candidates) : null;
     request.clear();
     return found;
   }
@@ -115,7 +115,7 @@ export function needsValkey(librarySource: string): boolean {
   );
 }
 
-function judge(request: Request, candidates: readonly [string, Rule][]): NewerCommand | null {
+function applyRules(request: Request, candidates: readonly [string, Rule][]): NewerCommand | null {
   // Every command of the rules has an argument. A malformed one fails here too, and stops this server's replication.
   if (request.count < 2) return null;
   for (let i = 0; i < candidates.length; i++) {
@@ -132,7 +132,7 @@ function describe(request: Request): string {
   if (name === 'CLUSTER' || name === 'FUNCTION' || name === 'TRIMSLOTS')
     return `${name} ${toUpperAscii(request.text(1))}`;
   const keyAt = Math.min(KEY_INDEXES.get(name) ?? 1, request.count - 1);
-  return `${name} of the key ${quoteBytes(request.text(keyAt).slice(0, LONGEST_SHOWN_KEY))}`;
+  return `${name} of the key ${quoteBytes(request.text(keyAt).slice(0, MAX_LOGGED_KEY_LENGTH))}`;
 }
 
 function setRule(request: Request): readonly LimitedKind[] | null {
@@ -154,7 +154,7 @@ function aggregateRule(request: Request): readonly LimitedKind[] | null {
 function fieldExpiryRule(request: Request): readonly LimitedKind[] {
   const fieldsAt = indexOf(request, 2, 'fields');
   if (!endsWithFields(request, fieldsAt, 1)) return REDIS;
-  return fieldsAt > 4 || request.integer(2) > LATEST_FIELD_EXPIRY_MS ? VALKEY : BOTH;
+  return fieldsAt > 4 || request.integer(2) > MAX_FIELD_EXPIRY_MS ? VALKEY : BOTH;
 }
 
 function hsetexRule(request: Request): readonly LimitedKind[] {
@@ -162,13 +162,13 @@ function hsetexRule(request: Request): readonly LimitedKind[] {
   if (!endsWithFields(request, fieldsAt, 2)) return REDIS;
   for (let i = 2; i < fieldsAt; i++) {
     if (request.isWord(i, 'nx') || request.isWord(i, 'xx')) return VALKEY;
-    if (request.isWord(i, 'pxat') && request.integer(i + 1) > LATEST_FIELD_EXPIRY_MS) return VALKEY;
+    if (request.isWord(i, 'pxat') && request.integer(i + 1) > MAX_FIELD_EXPIRY_MS) return VALKEY;
   }
   return BOTH;
 }
 
-function endsWithFields(request: Request, fieldsAt: number, wordsPerField: number): boolean {
-  return fieldsAt !== -1 && fieldsAt + 2 + request.integer(fieldsAt + 1) * wordsPerField === request.count;
+function endsWithFields(request: Request, fieldsAt: number, argsPerField: number): boolean {
+  return fieldsAt !== -1 && fieldsAt + 2 + request.integer(fieldsAt + 1) * argsPerField === request.count;
 }
 
 /** The options of XADD and XTRIM end at the first argument that is not an option. */
@@ -205,13 +205,13 @@ function clusterRule(request: Request): readonly LimitedKind[] {
   return request.count > 2 && request.isWord(1, 'syncslots') && request.isWord(2, 'conf') ? REDIS : VALKEY;
 }
 
-function isOneOf(request: Request, index: number, lowerCaseWords: readonly string[]): boolean {
-  for (let i = 0; i < lowerCaseWords.length; i++) if (request.isWord(index, lowerCaseWords[i])) return true;
+function isOneOf(request: Request, index: number, keywords: readonly string[]): boolean {
+  for (let i = 0; i < keywords.length; i++) if (request.isWord(index, keywords[i])) return true;
   return false;
 }
 
 /** The index of the first argument from `from` on that equals the keyword, or -1. */
-function indexOf(request: Request, from: number, lowerCaseWord: string): number {
-  for (let i = from; i < request.count; i++) if (request.isWord(i, lowerCaseWord)) return i;
+function indexOf(request: Request, from: number, keyword: string): number {
+  for (let i = from; i < request.count; i++) if (request.isWord(i, keyword)) return i;
   return -1;
 }

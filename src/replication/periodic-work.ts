@@ -2,7 +2,7 @@
  * Replication's periodic work: acknowledgements to the master, PINGs to the replicas, timeouts of both, and the end of a
  * backlog that no replica has used for `repl-backlog-ttl` seconds.
  */
-import { HEARTBEAT_MS } from '../failover/durable/times.js';
+import { HEARTBEAT_MS } from '../failover/durable/timeouts.js';
 import { CRON_MS } from '../engine/server/cron-timer.js';
 import type { Server } from '../engine/server/server.js';
 import type { Replication } from './replication.js';
@@ -42,7 +42,7 @@ export class PeriodicWork {
     this.replication.role?.acknowledge();
     replicas.everySecond(nowMs);
     fullSync.everySecond(nowMs);
-    turnEnd.noteProgress();
+    turnEnd.signalProgress();
     this.replication.history.stream.backlog?.releaseSpare();
     this.replication.translated.history?.stream.backlog?.releaseSpare();
     this.replication.group.everySecond();

@@ -28,11 +28,11 @@ import {
 import { replicationDebugSubcommands } from './debug.js';
 import { DiskBacklog } from './disk-backlog/disk-backlog.js';
 import { DurableGroup } from './group/durable-group.js';
-import { Announcement, announceChange } from './hand-over/announcement.js';
-import { memberTrials } from './group/member-trials.js';
-import { saveRole } from './group/saved-role.js';
-import { GroupHandOver } from './hand-over/group-hand-over.js';
-import { shutdownHandOver, type HandOverWay } from './hand-over/shutdown-hand-over.js';
+import { SentinelAnnouncements, announceChange } from './switchover/sentinel-announcements.js';
+import { peerChecks } from './group/peer-checks.js';
+import { saveRole } from './group/save-role.js';
+import { GroupSwitchover } from './switchover/group-switchover.js';
+import { shutdownSwitchover, type SwitchoverStrategy } from './switchover/shutdown-switchover.js';
 import { replicationShutdownWait } from './master/shutdown-wait.js';
 import { FullSync } from './master/full-sync.js';
 import { LaggingReplicas } from './master/lagging-replicas.js';
@@ -40,11 +40,11 @@ import { Backpressure } from './group/backpressure.js';
 import { History } from './history.js';
 import type { HistoryEnd } from './dataset/histories.js';
 import { forksOf } from './identity.js';
-import { replicationMemory } from './memory.js';
+import { replicationMemory } from './replication-memory.js';
 import { replicationSection } from './info-section.js';
-import { LastCopyGuard } from './last-copy/last-copy-guard.js';
-import { ReportService } from './last-copy/report-service.js';
-import type { Assignment } from './last-copy/verdict.js';
+import { DataLossGuard } from './data-loss-guard/data-loss-guard.js';
+import { ReportService } from './data-loss-guard/report-service.js';
+import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { ReplconfOptions } from './master/replica-session.js';
 import { Replicas } from './master/replicas.js';
@@ -60,7 +60,7 @@ import type { AcknowledgedWrite } from '../engine/persistence/aof/watermark.js';
 import { Consistency } from './consistency/consistency.js';
 
 /** The components of the server that replication works with. */
-export interface ReplicationParts {
+export interface ReplicationDependencies {
   readonly server: Server;
   readonly persistence: Persistence;
   /** Called after every change of role, and at start if the server is a replica. */
@@ -81,9 +81,9 @@ export class Replication {
   readonly fullSync: FullSync;
   readonly waiters: AckWaiters;
   readonly failover: CoordinatedFailover;
-  readonly groupHandOver: GroupHandOver;
+  readonly groupSwitchover: GroupSwitchover;
   /** How this server switches over before a shutdown. A cluster node sets its own strategy. */
-  handOverWay: HandOverWay;
+  switchoverStrategy: SwitchoverStrategy;
   /** Set by a cluster node. */
   clusterNode: ClusterNode | null = null;
   readonly sync: SyncService;
@@ -94,16 +94,16 @@ export class Replication {
   readonly backpressure: Backpressure;
   readonly consistency: Consistency;
   readonly reports: ReportService;
-  readonly guard: LastCopyGuard;
+  readonly guard: DataLossGuard;
 
   readonly aof: Persistence['aof'];
 
   private readonly server: Server;
-  private readonly ownRole: ServerRole;
+  private readonly serverRole: ServerRole;
   private readonly periodicWork: PeriodicWork;
 
-  constructor(parts: ReplicationParts) {
-    const { server, persistence } = parts;
+  constructor(dependencies: ReplicationDependencies) {
+    const { server, persistence } = dependencies;
     this.server = server;
     this.aof = persistence.aof;
     this.turnEnd = new TurnEndWork(server, this);
@@ -115,13 +115,13 @@ export class Replication {
       () => server.config.values['repl-backlog-size'],
       turnEnd.onStreamAppended,
     );
-    this.replicas = new Replicas(server, () => turnEnd.noteProgress());
+    this.replicas = new Replicas(server, () => turnEnd.signalProgress());
     this.replicas.guard(this.history);
     this.batches = new StreamBatches(server, this.history.stream, this.replicas);
     server.closeListeners.push(() => this.batches.close());
     this.diskBacklog = new DiskBacklog(server, this.aof, this.history, this.replicas, () => this.group);
     this.translated = new TranslatedHistory(server, this.replicas, turnEnd.onStreamAppended);
-    this.guard = new LastCopyGuard({
+    this.guard = new DataLossGuard({
       server,
       persistence,
       history: this.history,
@@ -129,11 +129,11 @@ export class Replication {
       announcement: () => announcement,
       shard: () => this.clusterNode,
       isDurable: () => this.group.isEnabled,
-      unloadedPlace: () => this.rewind.unloadedPlace,
+      unloadedPosition: () => this.rewind.unloadedPosition,
       onIdle: () => this.role?.link.retryNow(),
     });
     this.reports = new ReportService(server, persistence, this.history, this.replicas, this.guard);
-    this.ownRole = new ServerRole({
+    this.serverRole = new ServerRole({
       server,
       persistence,
       history: this.history,
@@ -143,7 +143,7 @@ export class Replication {
       failover: () => this.failover,
       guard: this.guard,
       clusterNode: () => this.clusterNode,
-      onChange: parts.onRoleChange ?? (() => undefined),
+      onChange: dependencies.onRoleChange ?? (() => undefined),
       onDatasetEvent: (event) => {
         if (event === 'synchronised') {
           this.guard.onSynchronised();
@@ -162,14 +162,14 @@ export class Replication {
       this.history.changeId();
       this.replicas.disconnectAll();
     });
-    persistence.aof.durableListeners.push(() => turnEnd.noteProgress());
-    persistence.aof.openListeners.push(() => this.ownRole.effects.updateSink());
-    const announcement: Announcement = new Announcement(server, this.misdirectedClients);
+    persistence.aof.durableListeners.push(() => turnEnd.signalProgress());
+    persistence.aof.openListeners.push(() => this.serverRole.effects.updateSink());
+    const announcement: SentinelAnnouncements = new SentinelAnnouncements(server, this.misdirectedClients);
     server.closeListeners.push(() => announcement.cancel());
     const roleChanger = this.roleChanger(announcement);
     this.failover = new CoordinatedFailover(server, this.replicas, roleChanger);
-    this.groupHandOver = this.createHandOver(announcement, roleChanger);
-    this.handOverWay = this.groupHandOver;
+    this.groupSwitchover = this.createSwitchover(announcement, roleChanger);
+    this.switchoverStrategy = this.groupSwitchover;
     this.fullSync = new FullSync({
       server,
       history: this.history,
@@ -179,8 +179,8 @@ export class Replication {
       position: () => this.streamPosition,
       requestCheck: () => turnEnd.requestSnapshotCheck(),
       onOnline: () => {
-        this.group.noteSessions();
-        turnEnd.noteProgress();
+        this.group.onSessionsChanged();
+        turnEnd.signalProgress();
       },
     });
     this.sync = new SyncService({
@@ -191,35 +191,35 @@ export class Replication {
       fullSync: this.fullSync,
       diskBacklog: this.diskBacklog,
       refusal: (options) => this.syncRefusal(options),
-      onBacklogCreated: () => this.ownRole.effects.updateSink(),
+      onBacklogCreated: () => this.serverRole.effects.updateSink(),
       onOnline: () => {
-        this.group.noteSessions();
+        this.group.onSessionsChanged();
         turnEnd.onStreamAppended();
       },
     });
     this.group = this.createGroup(persistence);
     this.acknowledged.group = this.group;
     this.consistency = new Consistency(server, this, persistence.snapshots);
-    server.memberTrials = () => memberTrials(server, this.group);
+    server.memberTrials = () => peerChecks(server, this.group);
     persistence.snapshots.streamPosition = () => this.streamPosition;
-    persistence.snapshots.filePosition = () => this.streamPosition ?? this.ownRole.divergedPosition();
+    persistence.snapshots.filePosition = () => this.streamPosition ?? this.serverRole.divergedPosition();
     this.aof.watermark.readAcknowledged = () => this.lastAcknowledgedWrite;
     this.register();
     // The role must be known before the dataset is loaded, because a replica does not delete expired keys.
-    if (server.config.values.replicaof !== null) this.ownRole.effects.beginReplica();
+    if (server.config.values.replicaof !== null) this.serverRole.effects.beginReplica();
   }
 
   get misdirectedClients(): MisdirectedClients {
-    return this.ownRole.effects.misdirectedClients;
+    return this.serverRole.effects.misdirectedClients;
   }
 
   /** This server's role as a replica; null for a master. */
   get role(): ReplicaRole | null {
-    return this.ownRole.asReplica;
+    return this.serverRole.asReplica;
   }
 
   get rewind(): Rewind {
-    return this.ownRole.rewind;
+    return this.serverRole.rewind;
   }
 
   /** Whether this cluster node may give up the data of its shard now. If not, it is saving them to a file. */
@@ -229,17 +229,17 @@ export class Replication {
 
   /** The present position in the stream, for a snapshot; null when no replica could resume from that snapshot. */
   get streamPosition(): StreamPosition | null {
-    return this.ownRole.streamPosition;
+    return this.serverRole.streamPosition;
   }
 
   /** The offset up to which this server has applied the stream; 0 for a replica without a dataset of its master. */
   get processedOffset(): number {
-    return this.ownRole.processedOffset;
+    return this.serverRole.processedOffset;
   }
 
   /** Why this replica must not be promoted; null without such a reason. */
   get datasetDefect(): DatasetDefect | null {
-    return this.ownRole.datasetDefect;
+    return this.serverRole.datasetDefect;
   }
 
   /**
@@ -258,7 +258,7 @@ export class Replication {
 
   /** The age of a replica's dataset; see {@link ServerRole.dataAgeMs}. */
   get dataAgeMs(): number | null {
-    return this.ownRole.dataAgeMs;
+    return this.serverRole.dataAgeMs;
   }
 
   /**
@@ -279,7 +279,7 @@ export class Replication {
 
   /** As {@link ServerRole.follow}. */
   follow(target: FailoverTarget, assignment: Assignment = 'failover'): void {
-    this.ownRole.follow(target, assignment);
+    this.serverRole.follow(target, assignment);
   }
 
   /** An operator has named the present master again. Returns false, and does nothing, unless the replica is stuck. */
@@ -290,7 +290,7 @@ export class Replication {
 
   /** Makes this server a master with its present dataset. */
   promote(): void {
-    this.ownRole.promote();
+    this.serverRole.promote();
   }
 
   /** A record about a slot move, from the master's stream (`isLive`) or from the log. The cluster sets this function. */
@@ -310,13 +310,13 @@ export class Replication {
   /** FAILOVER. The caller has checked the options. */
   beginFailover(options: FailoverOptions): void {
     this.failover.begin(options);
-    this.turnEnd.noteProgress();
+    this.turnEnd.signalProgress();
   }
 
   /** Frees the backlog. The stream is then not kept until the next full resynchronisation. */
   endBacklog(): void {
     this.history.endBacklog();
-    this.ownRole.effects.updateSink();
+    this.serverRole.effects.updateSink();
   }
 
   /**
@@ -326,7 +326,7 @@ export class Replication {
   start(facts: SnapshotFacts | null): void {
     this.reports.onStarted();
     const { loadedEnding, lastLoadedPosition, isLoadedAhead } = this.aof;
-    const known = this.ownRole.begin(facts) ?? lastLoadedPosition;
+    const known = this.serverRole.begin(facts) ?? lastLoadedPosition;
     this.group.start(known && datasetAt(known, loadedEnding ?? 'mark', isLoadedAhead));
     this.rewind.onStarted();
     this.consistency.start();
@@ -337,24 +337,25 @@ export class Replication {
     this.role?.close();
     this.fullSync.close();
     this.failover.close();
-    this.groupHandOver.close();
+    this.groupSwitchover.close();
     this.acknowledged.close();
     this.group.close();
   }
 
   /** As {@link ServerRole.adoptGroupPosition}. */
-  takeGroupPlace(): void {
-    this.ownRole.takeGroupPlace();
+  adoptGroupPosition(): void {
+    this.serverRole.adoptGroupPosition();
   }
 
   /** The error text if a client with these options cannot synchronise now; otherwise null. */
-  syncRefusal({ catchUpPlace }: ReplconfOptions): string | null {
+  syncRefusal({ catchUpPosition }: ReplconfOptions): string | null {
     if (this.failover.isActive) return "NOMASTERLINK Can't SYNC while failing over";
-    if (catchUpPlace !== null) {
+    if (catchUpPosition !== null) {
       // A master's stream may go on with writes that no group has. A replica with such writes has no position.
       const position = this.role === null ? null : this.streamPosition;
-      const isThere = position?.term !== undefined && catchUpPlace === `${position.term} ${position.offset}`;
-      return isThere ? null : 'NOMASTERLINK This server is no replica at that place of the history';
+      const isAtPosition =
+        position?.term !== undefined && catchUpPosition === `${position.term} ${position.offset}`;
+      return isAtPosition ? null : 'NOMASTERLINK This server is no replica at that place of the history';
     }
     return this.role !== null && !this.role.link.isUp
       ? "NOMASTERLINK Can't SYNC while not connected with my master"
@@ -386,10 +387,10 @@ export class Replication {
       reconnect: () => {
         // A snapshot transfer is not interrupted; the group checks the master after it. Nor is a switchover, whose new master polls on
         // another connection than the one on which this server waits for it.
-        if (this.role?.progress !== null || this.failover.isHandingOver) return;
+        if (this.role?.progress !== null || this.failover.isSwitchingOver) return;
         const { link } = this.role;
         link.reconnect();
-        link.hurry();
+        link.shortenBackoff();
       },
       follow: (master) => {
         if (this.clusterNode !== null) return this.clusterNode.follow(master);
@@ -405,7 +406,7 @@ export class Replication {
         history.forgetLoaded();
         if (this.group.needsPosition) {
           history.beginBacklog();
-          this.ownRole.effects.updateSink();
+          this.serverRole.effects.updateSink();
         }
         history.stream.appendGroupRecord(text);
         return history.offset;
@@ -416,14 +417,14 @@ export class Replication {
       onChange: () => {
         // In a switchover, reads are paused from now on, not only from the end of the turn.
         if (this.role === null && !this.group.isLeading) server.pause.extendToReads('failover');
-        turnEnd.noteProgress();
+        turnEnd.signalProgress();
       },
     });
   }
 
-  private createHandOver(announcement: Announcement, roleChanger: RoleChanger): GroupHandOver {
+  private createSwitchover(announcement: SentinelAnnouncements, roleChanger: RoleChanger): GroupSwitchover {
     const { server, history, replicas, failover } = this;
-    return new GroupHandOver({
+    return new GroupSwitchover({
       server,
       history,
       replicas,
@@ -435,13 +436,13 @@ export class Replication {
       stepDown: (master) => {
         this.follow(master);
         saveRole(server);
-        this.ownRole.formerClients.refuseWaiting();
+        this.serverRole.formerClients.refuseWaiting();
       },
-      noteProgress: () => this.turnEnd.noteProgress(),
+      signalProgress: () => this.turnEnd.signalProgress(),
     });
   }
 
-  private roleChanger(announcement: Announcement): RoleChanger {
+  private roleChanger(announcement: SentinelAnnouncements): RoleChanger {
     const { history, server } = this;
     return {
       get offset() {
@@ -469,12 +470,12 @@ export class Replication {
         if (this.group.isEnabled) server.pause.letStreamPass();
         else announceChange(server.pubsub);
         const holdsClients = this.group.isEnabled || server.shutdown.isInProgress;
-        if (holdsClients) this.ownRole.formerClients.refuseWaiting('proxies');
+        if (holdsClients) this.serverRole.formerClients.refuseWaiting('proxies');
         const finish = (): void => {
           saveRole(server);
-          if (holdsClients) this.ownRole.formerClients.refuseWaiting();
+          if (holdsClients) this.serverRole.formerClients.refuseWaiting();
           then();
-          this.turnEnd.noteProgress();
+          this.turnEnd.signalProgress();
         };
         if (holdsClients) announcement.waitFor(master, finish);
         else finish();
@@ -495,7 +496,7 @@ export class Replication {
     server.beforeReplies.add(BeforeRepliesRank.Acknowledgement, this.acknowledged.update);
     server.beforeReplies.add(BeforeRepliesRank.ReplicationProgress, this.turnEnd.useProgress);
     server.cronTasks.push(() => {
-      this.ownRole.effects.tick();
+      this.serverRole.effects.tick();
       this.periodicWork.run(server.steadyNowMs);
     });
     server.memory.pressure.releasable.push(new LaggingReplicas(server, this.history.stream, this.replicas));
@@ -515,15 +516,15 @@ export class Replication {
         history?.stream.backlog?.resize(sizeBytes);
     });
     server.shutdown.addParticipant(
-      shutdownHandOver(server, {
-        way: () => this.handOverWay,
+      shutdownSwitchover(server, {
+        strategy: () => this.switchoverStrategy,
         isMaster: () => this.role === null,
         isDurable: () => this.group.isEnabled,
         isPossible: () =>
           this.group.isEnabled
-            ? this.group.canHandOver
+            ? this.group.canSwitchOver
             : this.role === null && this.replicas.list.some(({ isOnline }) => isOnline),
-        onEnd: () => this.turnEnd.noteProgress(),
+        onEnd: () => this.turnEnd.signalProgress(),
       }),
     );
     server.shutdown.addParticipant(this.group.shutdown);
@@ -537,9 +538,9 @@ export class Replication {
     if (session !== undefined) {
       this.replicas.remove(session);
       this.diskBacklog.onReplicaGone(session);
-      this.group.noteSessions();
+      this.group.onSessionsChanged();
       this.fullSync.onReplicaGone(session);
-      this.turnEnd.noteProgress();
+      this.turnEnd.signalProgress();
     }
     const { role } = this;
     const applier = role?.link.applier;

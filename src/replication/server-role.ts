@@ -2,7 +2,7 @@
  * The role of this server as master or replica, and the changes of it: what happens to the stream, to the clients, to the
  * replicas of this server and to the durable group, and in which order.
  */
-import { storedTerm } from '../failover/durable/history.js';
+import { storedTerm } from '../failover/durable/history-position.js';
 import type { SnapshotFacts } from '../engine/persistence/loading/keyspace-loader.js';
 import type { Persistence } from '../engine/persistence/persistence.js';
 import type { StreamPosition } from '../engine/persistence/snapshot/snapshot-frame.js';
@@ -11,12 +11,12 @@ import { NO_DATABASE, type PropagationSink } from '../engine/server/dispatch/pro
 import type { Server } from '../engine/server/server.js';
 import type { CoordinatedFailover, FailoverTarget } from './coordinated-failover.js';
 import type { DurableGroup } from './group/durable-group.js';
-import { FormerClients } from './group/former-clients.js';
-import { groupIntroduction } from './group/introduction.js';
+import { FormerMasterClients } from './group/former-master-clients.js';
+import { groupIntroduction } from './group/replconf-handlers.js';
 import type { History } from './history.js';
 import { NO_REPLICATION_ID, parseReplicationId, toOffset, type Offset } from './identity.js';
-import type { LastCopyGuard, ShardFacts } from './last-copy/last-copy-guard.js';
-import type { Assignment } from './last-copy/verdict.js';
+import type { DataLossGuard, ShardFacts } from './data-loss-guard/data-loss-guard.js';
+import type { Assignment } from './data-loss-guard/resync-verdict.js';
 import type { Replicas } from './master/replicas.js';
 import type { MasterIdentity } from './replica/handshake.js';
 import { beginLoadAsConfigured } from './replica/load-method.js';
@@ -43,12 +43,12 @@ export type DatasetDefect = 'lost' | 'missing' | 'partial' | 'unsynchronised';
  * If another server has become master in the meantime, a restarted master learns of it within this time, from Redis Sentinel too. Until
  * then it deletes no expired keys by itself, because it could not resume the new master's stream afterwards.
  */
-const RETURN_LIMIT_MS = 10_000;
+const REJOIN_TIMEOUT_MS = 10_000;
 
 /** This server as a node of a cluster, where an address may lead to another node than the master. */
 export interface ClusterNode extends ShardFacts {
   readonly id: () => string;
-  readonly judgeMaster: (id: string) => MasterIdentity;
+  readonly identifyMaster: (id: string) => MasterIdentity;
   /** Apply the result of a shard's own election, which changes the node's role in the cluster too. */
   readonly follow: (leader: FailoverTarget) => void;
   readonly promote: () => void;
@@ -62,7 +62,7 @@ export interface ServerRoleContext {
   readonly replicas: Replicas;
   readonly group: () => DurableGroup;
   readonly failover: () => CoordinatedFailover;
-  readonly guard: LastCopyGuard;
+  readonly guard: DataLossGuard;
   readonly clusterNode: () => ClusterNode | null;
   /** Called after every change of role, and at start if the server is a replica. */
   readonly onChange: (role: 'master' | 'replica') => void;
@@ -71,7 +71,7 @@ export interface ServerRoleContext {
 
 export class ServerRole {
   readonly effects: RoleEffects;
-  readonly formerClients: FormerClients;
+  readonly formerClients: FormerMasterClients;
   readonly rewind: Rewind;
   private readonly beginLoad: BeginSnapshotLoad;
   private replicaRole: ReplicaRole | null = null;
@@ -82,13 +82,13 @@ export class ServerRole {
   constructor(private readonly context: ServerRoleContext) {
     const { server, persistence, history, replicas } = context;
     this.effects = new RoleEffects(server, history, replicas, persistence.aof, () => this.replicaRole);
-    this.formerClients = new FormerClients(server);
+    this.formerClients = new FormerMasterClients(server);
     const loadContext = { server, persistence, detachReplicas: () => this.detachReplicas() };
     this.beginLoad = beginLoadAsConfigured(loadContext);
     this.rewind = new Rewind({
       group: context.group,
       leavePosition: () => this.leavePosition(),
-      takePosition: (position) => this.takePosition(position),
+      adoptPosition: (position) => this.adoptPosition(position),
       onIdle: () => (this.awaitsPromotion ? this.promote() : this.replicaRole?.link.retryNow()),
       ...loadContext,
     });
@@ -203,7 +203,7 @@ export class ServerRole {
    * Gives a position to a replica whose AOF has ended after its last position mark, so that a candidate can catch up from it. No other
    * dataset is like this one, so the history gets a new id, from which no other server resumes.
    */
-  takeGroupPlace(): void {
+  adoptGroupPosition(): void {
     const { history, server, group } = this.context;
     const { offset } = group().history;
     const { replicaRole } = this;
@@ -299,7 +299,7 @@ export class ServerRole {
   private watchLoadedDataset(): void {
     const { history, server } = this.context;
     const { propagation } = server;
-    const endMs = server.steadyClock.nowMs() + RETURN_LIMIT_MS;
+    const endMs = server.steadyClock.nowMs() + REJOIN_TIMEOUT_MS;
     server.keepsExpiredKeys = () => history.unchangedPosition !== null && server.steadyNowMs < endMs;
     const watch: PropagationSink = {
       destination: 'log',
@@ -316,7 +316,7 @@ export class ServerRole {
    * A transaction was only partly applied. The AOF is closed without that part, so a restart loads the dataset and position from before the
    * transaction.
    */
-  private notePartlyApplied(): void {
+  private markPartlyApplied(): void {
     this.isPartlyApplied = true;
     this.context.persistence.aof.suspend();
     this.detachReplicas();
@@ -343,7 +343,7 @@ export class ServerRole {
     this.context.group().onDatasetGivenUp();
   }
 
-  private takePosition(position: StreamPosition | null): void {
+  private adoptPosition(position: StreamPosition | null): void {
     const { history, server, persistence, onDatasetEvent } = this.context;
     const replid = parseReplicationId(position?.replid ?? '');
     history.term = (position ?? persistence.aof.lastLoadedPosition)?.term;
@@ -368,7 +368,7 @@ export class ServerRole {
         replicas,
         beginLoad: this.beginLoad,
         rewind: this.rewind,
-        lastCopy: guard,
+        guard: guard,
         masterTerm: () => {
           const record = group().machine.follower.master?.record ?? null;
           return record === null ? undefined : storedTerm(record);
@@ -377,20 +377,20 @@ export class ServerRole {
           platform: this.context.server.platform,
           createFile: () => this.context.persistence.temporaries.create('stream'),
         },
-        isHandingOver: () => failover().isHandingOver,
-        onAnswered: (accepted) => failover().onAnswered(accepted),
+        isSwitchingOver: () => failover().isSwitchingOver,
+        onPsyncReply: (accepted) => failover().onPsyncReply(accepted),
         resumeLog: (received) => persistence.aof.resume(received),
         onSynchronised: () => {
           this.rewind.onSynchronised();
           this.acceptDataset();
           onDatasetEvent('synchronised');
         },
-        onPartlyApplied: () => this.notePartlyApplied(),
+        onPartlyApplied: () => this.markPartlyApplied(),
         localDiskOffset: () => this.localDiskOffset,
         countsInMemory: () => group().isEnabled && !persistence.aof.syncsEveryWrite,
-        group: (localHost) => groupIntroduction(group(), server, localHost, failover().isHandingOver),
+        group: (localHost) => groupIntroduction(group(), server, localHost, failover().isSwitchingOver),
         acknowledging: () => group(),
-        judgeNode: this.context.clusterNode()?.judgeMaster,
+        identifyNode: this.context.clusterNode()?.identifyMaster,
         nodeId: this.context.clusterNode()?.id,
       },
       target.host,

@@ -24,7 +24,7 @@ export class TurnEndWork {
     this.server.replicationOffset = this.replication.history.offset;
     if (this.hasNewStreamBytes) return;
     this.hasNewStreamBytes = true;
-    this.replication.acknowledged.noteAppended();
+    this.replication.acknowledged.onAppended();
     this.server.scheduleTurnEnd();
   };
 
@@ -35,7 +35,7 @@ export class TurnEndWork {
   }
 
   /** The master has sent REPLCONF GETACK to this member of a durable group. */
-  noteAckRequest(): void {
+  onAckRequest(): void {
     this.isAckRequested = true;
   }
 
@@ -46,7 +46,7 @@ export class TurnEndWork {
   }
 
   /** A replica has acknowledged an offset, connected or disconnected, or more of the log is on disk. */
-  noteProgress(): void {
+  signalProgress(): void {
     this.hasProgress = true;
     this.server.scheduleTurnEnd();
   }
@@ -67,7 +67,7 @@ export class TurnEndWork {
     // A replica that has just joined the write quorum may confirm replies in this turn, and a new membership record is written in it.
     if (this.hasProgress) replication.group.onProgress();
     acknowledged.appendRequest(this.hasNewStreamBytes);
-    replicas.disconnectAnswered();
+    replicas.disconnectWithPendingReplies();
     replication.backpressure.update();
     if (this.hasNewStreamBytes) {
       this.hasNewStreamBytes = false;
@@ -76,7 +76,7 @@ export class TurnEndWork {
     // A replica of a durable group acknowledges now, because its master's clients wait for that.
     if (role === null || !acknowledged.group.isEnabled) return;
     replication.group.onApplied(history.offset);
-    role.acknowledgeProgress(server.heldReplies.awaitsLog && !this.isAckRequested);
+    role.acknowledgeProgress(server.heldReplies.awaitsAof && !this.isAckRequested);
     this.isAckRequested = false;
   };
 
@@ -86,7 +86,7 @@ export class TurnEndWork {
     this.hasProgress = false;
     this.replication.batches.onProgress(this.replication.acknowledged.reachedOffset);
     this.replication.waiters.onProgress();
-    this.replication.groupHandOver.onProgress();
+    this.replication.groupSwitchover.onProgress();
     this.replication.failover.onProgress();
     this.server.shutdown.recheck();
   };

@@ -3,7 +3,7 @@
  * `auth-pass`. Only replies on this sentinel's own connections count: the INFO of a known server, or the reply of a trusted sentinel.
  */
 import { isNumericAddress } from '../base/platform/numeric-address.js';
-import { NOTHING } from './configuration/persistent-state.js';
+import { NO_DISCLOSURE } from './configuration/persistent-state.js';
 import {
   addressOf,
   isAddress,
@@ -19,7 +19,7 @@ import type { Sentinel } from './sentinel.js';
 
 /** A sentinel that is known only from the configuration file is trusted when all servers have been silent for this long. */
 const SILENCE_MS = 2000;
-const LOG_GAP_MS = 60_000;
+const LOG_INTERVAL_MS = 60_000;
 
 export type AddressCheckContext = Pick<
   Sentinel,
@@ -44,9 +44,9 @@ export class AddressChecks {
     const known = master.findServer(named);
     if (known !== null) return then(this.#choose(master, named, known.address));
     this.#log(master, sender, named);
-    this.#askServers(master, named, (reported) => then(this.#choose(master, named, reported)));
+    this.#queryServers(master, named, (reported) => then(this.#choose(master, named, reported)));
     if (sender.link.isOverloaded) return;
-    sender.send('SENTINEL', ['GET-MASTER-ADDR-BY-NAME', master.name], NOTHING, (reply) => {
+    sender.send('SENTINEL', ['GET-MASTER-ADDR-BY-NAME', master.name], NO_DISCLOSURE, (reply) => {
       const [host, port] = Array.isArray(reply) ? reply : [];
       if (typeof host !== 'string' || !isAddress(named, host, Number(port))) return;
       this.#ifTrusted(sender, () => then(this.#choose(master, named, addressOf(host, named.port))));
@@ -66,14 +66,14 @@ export class AddressChecks {
     return isSafe ? named : withIp(confirmed, named.ip);
   }
 
-  #askServers(
+  #queryServers(
     master: MonitoredMaster,
     named: InstanceAddress,
     then: (reported: InstanceAddress) => void,
   ): void {
     for (const server of master.servers) {
       if (server.link.isOverloaded) continue;
-      server.send('INFO', ['replication'], NOTHING, (reply) => {
+      server.send('INFO', ['replication'], NO_DISCLOSURE, (reply) => {
         if (typeof reply !== 'string') return;
         const { masterHost, masterPort, replicas, durable } = parseInfo(reply);
         const followed =
@@ -104,7 +104,7 @@ export class AddressChecks {
 
   #log(master: MonitoredMaster, sender: Peer, { host, port }: InstanceAddress): void {
     const nowMs = this.sentinel.nowMs();
-    if (nowMs - this.#loggedMs < LOG_GAP_MS) return;
+    if (nowMs - this.#loggedMs < LOG_INTERVAL_MS) return;
     this.#loggedMs = nowMs;
     this.sentinel.log.warning(
       `A hello with the id ${sender.runId} names the unknown server ${joinHostPort(host, port)} as the master of ${master.name}. ` +

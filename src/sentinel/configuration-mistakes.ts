@@ -1,6 +1,6 @@
 /** Detects two common mistakes in `sentinel.conf`: a loopback address for the master, and generated lines from another machine. */
-import { leadsToOwnMachine } from '../base/platform/numeric-address.js';
-import type { Hello } from './hello.js';
+import { isLocalMachineHost } from '../base/platform/numeric-address.js';
+import type { Hello } from './hello-message.js';
 import { joinHostPort } from './instances/address.js';
 import type { InfoReport } from './instances/info-report.js';
 import { isLoopback, isRemote, isUnreachableFrom } from './instances/loopback.js';
@@ -15,7 +15,7 @@ export type MistakesContext = Pick<
 >;
 
 /** A limit is needed because hellos are not authenticated, and may name any number of addresses. */
-const MOST_ENTRIES = 100;
+const MAX_ENTRIES = 100;
 /** How long a sentinel with a duplicate id is remembered. Sentinels publish a hello at least every six seconds. */
 const DUPLICATE_MEMORY_MS = 15_000;
 
@@ -41,7 +41,7 @@ export class ConfigurationMistakes {
     return [...this.#duplicates].flatMap(([address, { isConfirmed }]) => (isConfirmed ? [address] : []));
   }
 
-  noteAnnouncedHost(host: string): void {
+  recordAnnouncedHost(host: string): void {
     this.#announcedHosts.add(host);
   }
 
@@ -61,7 +61,7 @@ export class ConfigurationMistakes {
       lastHeardMs: nowMs,
       isConfirmed: false,
     };
-    if (this.#duplicates.size < MOST_ENTRIES) this.#duplicates.set(address, duplicate);
+    if (this.#duplicates.size < MAX_ENTRIES) this.#duplicates.set(address, duplicate);
     duplicate.lastHeardMs = nowMs;
     // A replica that catches up repeats this sentinel's hellos from a former address, but only in one burst.
     duplicate.isConfirmed = port !== announcedPort || nowMs - duplicate.firstHeardMs > periods.publishMs / 2;
@@ -88,7 +88,7 @@ export class ConfigurationMistakes {
   /** Called with each INFO of a master. A master with known replicas is skipped, because it has been a master and was only demoted. */
   checkMaster({ name, address, replicas }: MonitoredMaster, { masterHost, masterPort }: InfoReport): void {
     if (masterHost === null || masterPort === null || replicas.size > 0) return;
-    if (!isLoopback(address) || leadsToOwnMachine(masterHost)) return;
+    if (!isLoopback(address) || isLocalMachineHost(masterHost)) return;
     this.#warn(
       `This sentinel knows the master ${name} by the loopback address ${joinHostPort(address.host, address.port)}, but that server ` +
         `is a replica of ${joinHostPort(masterHost, masterPort)}. Give 'sentinel monitor' the master's address.`,
@@ -141,7 +141,7 @@ export class ConfigurationMistakes {
   }
 
   #warn(text: string): void {
-    if (this.#warnings.has(text) || this.#warnings.size >= MOST_ENTRIES) return;
+    if (this.#warnings.has(text) || this.#warnings.size >= MAX_ENTRIES) return;
     this.#warnings.add(text);
     this.sentinel.log.warning(text);
   }

@@ -7,7 +7,7 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import { logFieldsOf, type FailoverEvent, type FailoverOccurrence } from '../failover/events.js';
-import { FailoverHistory } from '../failover/history.js';
+import { FailoverHistory } from '../failover/failover-history.js';
 import type { NodeId } from '../failover/identity.js';
 import type { VoteLedger } from '../failover/vote-ledger.js';
 import type { LogFields, Logger } from '../base/log/logger.js';
@@ -33,7 +33,7 @@ export interface SentinelEvents {
   published: (channel: string, payload: string) => void;
 }
 
-export interface PublisherParts {
+export interface PublisherDependencies {
   readonly clock: Clock;
   readonly log: Omit<Logger, 'isEnabled'>;
   readonly pubsub: PubSub;
@@ -55,14 +55,14 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
   /** Messages in order. The first one waits until its content is on disk. */
   readonly #waiting: Message[] = [];
 
-  constructor(private readonly parts: PublisherParts) {
+  constructor(private readonly dependencies: PublisherDependencies) {
     super();
     this.on('failover', (event) => this.history.record(event));
   }
 
   /** Publishes a step of a failover. */
   publishFailover(occurrence: FailoverOccurrence): void {
-    const { clock, ledger, log, myId } = this.parts;
+    const { clock, ledger, log, myId } = this.dependencies;
     this.#announce(
       occurrence,
       log.hasFields === true ? logFieldsOf(occurrence, ledger.currentEpoch) : undefined,
@@ -81,7 +81,7 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
   }
 
   #announce(occurrence: Occurrence, fields?: LogFields): void {
-    const { clock, ledger } = this.parts;
+    const { clock, ledger } = this.dependencies;
     const nowMs = clock.nowMs();
     const rendering = renderEvent(occurrence, ledger.currentEpoch, nowMs + clock.utcOffsetMs(nowMs));
     this.#log(rendering, fields);
@@ -92,9 +92,9 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     this.#waiting.push({
       discloses: disclosureOf(occurrence, ledger.currentEpoch),
       deliver: () => {
-        this.parts.pubsub.publish(channel, payload);
+        this.dependencies.pubsub.publish(channel, payload);
         this.emit('published', channel, payload);
-        if (scriptOf !== null) this.parts.notifyScript(scriptOf, channel, payload);
+        if (scriptOf !== null) this.dependencies.notifyScript(scriptOf, channel, payload);
       },
     });
     if (this.#waiting.length === 1) this.#deliverNext();
@@ -105,7 +105,7 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
     while (this.#waiting.length > 0) {
       const { discloses, deliver } = this.#waiting[0];
       const progress = { isDelivered: false, isWaiting: false };
-      this.parts.whenOnDisk(discloses, () => {
+      this.dependencies.whenOnDisk(discloses, () => {
         deliver();
         this.#waiting.shift();
         progress.isDelivered = true;
@@ -118,6 +118,6 @@ export class SentinelEventPublisher extends EventEmitter<SentinelEvents> {
 
   #log({ level, channel, payload }: Rendering, fields: LogFields | undefined): void {
     const text = channel === null ? payload : `${channel} ${payload}`;
-    this.parts.log[level](text, fields);
+    this.dependencies.log[level](text, fields);
   }
 }

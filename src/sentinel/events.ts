@@ -11,13 +11,13 @@ import type { AbortReason, FailoverOccurrence, HoldReason, NamedRefusal } from '
 import type { PeerReference } from '../failover/identity.js';
 import { describeRefusal } from '../failover/replica-ranking.js';
 import type { LineLevel } from '../base/log/levels.js';
-import { NOTHING, type Disclosure } from './configuration/persistent-state.js';
+import { NO_DISCLOSURE, type Disclosure } from './configuration/persistent-state.js';
 
 /** Events that are no steps of a failover. */
 export type SentinelOccurrence =
   | { readonly kind: 'monitoring'; readonly master: PeerReference; readonly quorum: number }
   | { readonly kind: 'monitoring-ended'; readonly master: PeerReference }
-  | { readonly kind: 'setting-changed'; readonly master: PeerReference; readonly words: readonly string[] }
+  | { readonly kind: 'setting-changed'; readonly master: PeerReference; readonly args: readonly string[] }
   | { readonly kind: 'master-reset'; readonly master: PeerReference }
   | { readonly kind: 'replica-found'; readonly master: PeerReference; readonly peer: PeerReference }
   | { readonly kind: 'sentinel-found'; readonly master: PeerReference; readonly peer: PeerReference }
@@ -169,7 +169,7 @@ export function renderEvent(event: Occurrence, epoch: bigint, localMs: number): 
     case 'monitoring-ended':
       return warning('-monitor', nameOf(event));
     case 'setting-changed':
-      return warning('+set', [nameOf(event), ...event.words].join(' '));
+      return warning('+set', [nameOf(event), ...event.args].join(' '));
     case 'master-reset':
       return warning('+reset-master', nameOf(event));
     case 'replica-found':
@@ -235,14 +235,14 @@ export function disclosureOf(event: Occurrence, currentEpoch: Epoch): Disclosure
       return { vote: { master: event.master.name, epoch: event.electedEpoch } };
     case 'vote-received':
       // The voter has this vote on its disk.
-      return NOTHING;
+      return NO_DISCLOSURE;
     case 'switched':
       // The leader of the failover has this configuration on its disk. Clients must not wait for other disks.
-      return NOTHING;
+      return NO_DISCLOSURE;
     default:
       // A new kind of event with an epoch does not compile before it has a case of its own.
       event satisfies WithoutEpoch<Occurrence>;
-      return NOTHING;
+      return NO_DISCLOSURE;
   }
 }
 

@@ -8,7 +8,7 @@
 import { infoFields } from '../client/info.js';
 import type { Epoch } from '../failover/epoch.js';
 import type { NodeId } from '../failover/identity.js';
-import { NOTHING, type Disclosure } from './configuration/persistent-state.js';
+import { NO_DISCLOSURE, type Disclosure } from './configuration/persistent-state.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { Peer } from './instances/peer.js';
 import type { Sentinel } from './sentinel.js';
@@ -26,20 +26,20 @@ export class ExtendedProtocol {
 
   /** Queries a peer for which protocol it uses, and which process it is. */
   identify(peer: Peer): void {
-    peer.send('INFO', ['server'], NOTHING, (reply) => {
+    peer.send('INFO', ['server'], NO_DISCLOSURE, (reply) => {
       const fields = infoFields(reply);
       peer.protocol = fields.has(EXTENDED_FIELD) ? 'extended' : 'stock';
       const id = fields.get('run_id');
       if (id !== peer.process?.id)
-        peer.process = id === undefined ? null : { id, order: ++this.#identifications };
+        peer.process = id === undefined ? null : { id, sequence: ++this.#identifications };
       this.sentinel.mistakes.checkPeer(peer);
-      this.sentinel.failovers.look(peer.master);
+      this.sentinel.failovers.reevaluate(peer.master);
     });
   }
 
   /** Announces this sentinel's candidacy, so that the peers wait for its vote request. */
   announce(master: MonitoredMaster): void {
-    this.#send(master, 'STANDING', [], NOTHING);
+    this.#send(master, 'STANDING', [], NO_DISCLOSURE);
   }
 
   /** Reports that this sentinel's attempt in `epoch` is over, so that the peers do not wait for it. */
@@ -47,21 +47,21 @@ export class ExtendedProtocol {
     this.#send(master, 'STAND-DOWN', [String(epoch)], { vote: { master: master.name, epoch } });
   }
 
-  #send(master: MonitoredMaster, subcommand: string, words: readonly string[], discloses: Disclosure): void {
+  #send(master: MonitoredMaster, subcommand: string, args: readonly string[], discloses: Disclosure): void {
     const subject = [master.host, String(master.address.port)];
     for (const peer of master.peers.values()) {
       if (peer.protocol !== 'extended') continue;
-      peer.send('SENTINEL', [subcommand, ...subject, ...words, this.sentinel.myId], discloses, null);
+      peer.send('SENTINEL', [subcommand, ...subject, ...args, this.sentinel.myId], discloses, null);
     }
   }
 
   /** Another sentinel announced its candidacy. */
-  takeAnnouncement(master: MonitoredMaster, rival: NodeId): void {
+  onAnnouncement(master: MonitoredMaster, rival: NodeId): void {
     this.sentinel.failovers.step(master, { kind: 'rival-stands', rival });
   }
 
   /** Another sentinel reported that its attempt is over. */
-  takeStandDown(master: MonitoredMaster, leader: NodeId, epoch: Epoch): void {
+  onStandDown(master: MonitoredMaster, leader: NodeId, epoch: Epoch): void {
     this.sentinel.failovers.step(master, { kind: 'stood-down', leader, epoch });
   }
 }

@@ -15,7 +15,7 @@ export function sentinelInfoSection(sentinel: Sentinel): InfoSection {
       const { tilt, scripts, simulatedCrashes, masters } = sentinel;
       const tiltMs = tilt.durationMs;
       let crashFlags = 0;
-      for (const moment of simulatedCrashes) crashFlags |= CRASH_BITS[moment];
+      for (const point of simulatedCrashes) crashFlags |= CRASH_BITS[point];
       info.field('sentinel_masters', masters.size);
       info.field('sentinel_tilt', tilt.isActive);
       info.field('sentinel_tilt_since_seconds', tiltMs === null ? -1 : Math.floor(tiltMs / 1000));

@@ -44,7 +44,7 @@ export class InstanceScheduler<Scheduled extends Instance> {
   add(instance: Scheduled): void {
     const { clock, timers } = this.platform;
     this.#alarms.set(instance, new Alarm(clock, timers, () => this.#ring(instance)));
-    this.soon(instance);
+    this.runSoon(instance);
   }
 
   remove(instance: Scheduled): void {
@@ -64,7 +64,7 @@ export class InstanceScheduler<Scheduled extends Instance> {
   }
 
   /** Runs the instance's work at the end of this turn of the event loop. */
-  soon(instance: Scheduled): void {
+  runSoon(instance: Scheduled): void {
     if (!this.#alarms.has(instance)) return;
     this.#waiting.add(instance);
     if (this.#scheduled) return;
@@ -73,12 +73,12 @@ export class InstanceScheduler<Scheduled extends Instance> {
   }
 
   /** Runs the work of all instances, after a change of settings. */
-  allSoon(): void {
-    for (const instance of this.#alarms.keys()) this.soon(instance);
+  runAllSoon(): void {
+    for (const instance of this.#alarms.keys()) this.runSoon(instance);
   }
 
   /** Runs the instance's work immediately. */
-  now(instance: Scheduled): void {
+  runNow(instance: Scheduled): void {
     if (!this.#alarms.has(instance)) return;
     this.runDue(instance);
     this.rearm(instance);
@@ -86,8 +86,8 @@ export class InstanceScheduler<Scheduled extends Instance> {
 
   /** Sets the alarm again, because something may be due earlier now. */
   rearm(instance: Scheduled): void {
-    const isInLine = this.#overdue.has(instance);
-    this.#alarms.get(instance)?.set(isInLine ? this.urgentMs(instance) : this.dueMs(instance));
+    const isOverdue = this.#overdue.has(instance);
+    this.#alarms.get(instance)?.set(isOverdue ? this.urgentMs(instance) : this.dueMs(instance));
   }
 
   close(): void {
@@ -100,7 +100,7 @@ export class InstanceScheduler<Scheduled extends Instance> {
   #ring(instance: Scheduled): void {
     const urgentMs = this.#alarms.size <= FEW_INSTANCES ? -Infinity : this.urgentMs(instance);
     if (urgentMs !== null && urgentMs <= this.platform.clock.monotonicMs()) {
-      this.now(instance);
+      this.runNow(instance);
       return;
     }
     this.#alarms.get(instance)?.set(urgentMs);
@@ -115,7 +115,7 @@ export class InstanceScheduler<Scheduled extends Instance> {
     const endMs = clock.monotonicMs() + ALARM_TIME_PER_TURN_MS;
     for (const instance of this.#overdue) {
       this.#overdue.delete(instance);
-      this.now(instance);
+      this.runNow(instance);
       if (clock.monotonicMs() >= endMs) break;
     }
     timers.endOfTurn(() => this.#serveOverdue());
@@ -125,6 +125,6 @@ export class InstanceScheduler<Scheduled extends Instance> {
     this.#scheduled = false;
     const waiting = this.#waiting;
     this.#waiting = new Set();
-    for (const instance of waiting) this.now(instance);
+    for (const instance of waiting) this.runNow(instance);
   }
 }

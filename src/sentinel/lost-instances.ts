@@ -3,7 +3,7 @@
  *
  * No instance is forgotten while the master is suspected or being replaced, because then every replica and every vote may be needed.
  */
-import { countLeftOver } from '../failover/lost-sentinels.js';
+import { countStaleSentinels } from '../failover/lost-sentinels.js';
 import { isNumericAddress } from '../base/platform/numeric-address.js';
 import { joinHostPort, sameAddress, type InstanceAddress } from './instances/address.js';
 import type { WatchedInstance } from './instances/instance.js';
@@ -48,7 +48,7 @@ export class LostInstances {
     const { forgetAfterMs } = master.settings;
     if (forgetAfterMs === 0 || nowMs < instance.suspectedSinceMs + forgetAfterMs) return false;
     const isNeeded = master.suspected || master.failoverInProgress || master.infoAtMs === null;
-    if (isNeeded || !this.isLeftOver(instance, master)) return false;
+    if (isNeeded || !this.isStale(instance, master)) return false;
     this.forget(instance);
     return true;
   }
@@ -72,13 +72,13 @@ export class LostInstances {
           sameAddress(address, replica.address) && !this.sentinel.resolver.isFailing(address.host),
       );
       if (same === undefined) continue;
-      this.noteAlias(master, replica.address, same.address);
+      this.recordAlias(master, replica.address, same.address);
       this.forget(replica);
     }
   }
 
   /** Records that the sentinel considers this address an alias of a known server. */
-  noteAlias(master: MonitoredMaster, address: InstanceAddress, known: InstanceAddress): void {
+  recordAlias(master: MonitoredMaster, address: InstanceAddress, known: InstanceAddress): void {
     if (isNumericAddress(address.host) || address.host === known.host) return;
     const aliases = this.aliases.get(master) ?? new Map<string, Alias>();
     const name = joinHostPort(address.host, address.port);
@@ -129,12 +129,12 @@ export class LostInstances {
     this.sentinel.store.save();
   }
 
-  private isLeftOver(instance: Replica | Peer, master: MonitoredMaster): boolean {
+  private isStale(instance: Replica | Peer, master: MonitoredMaster): boolean {
     // A replica that knows the current master finds it again. Any other server must be reconfigured when it comes back: a former master
     // would go on as a master. And a replica that the master still lists may be unreachable only for this sentinel.
     if (instance.role === 'replica')
       return instance.follows(master.address) && !master.lists(instance.address);
     const reachable = [...master.peers.values()].filter(({ elector }) => elector.reachable).length;
-    return countLeftOver(master.peers.size + 1, reachable + 1, master.settings.quorum) > 0;
+    return countStaleSentinels(master.peers.size + 1, reachable + 1, master.settings.quorum) > 0;
   }
 }

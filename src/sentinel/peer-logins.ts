@@ -9,7 +9,7 @@
  */
 import { DEFAULT_USER } from '../engine/server/acl/acl.js';
 import type { User } from '../engine/server/acl/user.js';
-import { NOTHING } from './configuration/persistent-state.js';
+import { NO_DISCLOSURE } from './configuration/persistent-state.js';
 import type { InstanceAddress } from './instances/address.js';
 import type { InstanceLink } from './instances/instance-link.js';
 import type { Peer } from './instances/peer.js';
@@ -71,7 +71,7 @@ export class PeerLogins {
     return this.#proved.has(link);
   }
 
-  noteDisconnected(link: InstanceLink): void {
+  onDisconnected(link: InstanceLink): void {
     this.#proved.delete(link);
   }
 
@@ -107,8 +107,8 @@ export class PeerLogins {
       port,
       nonce: random.hex(NONCE_LENGTH),
     };
-    const words = ['PROVE', master.name, challenge.user, host, String(port), challenge.nonce];
-    peer.send('SENTINEL', words, NOTHING, (reply) => {
+    const args = ['PROVE', master.name, challenge.user, host, String(port), challenge.nonce];
+    peer.send('SENTINEL', args, NO_DISCLOSURE, (reply) => {
       if (!Array.isArray(reply) || peer.link !== link || !this.sentinel.isWatched(peer)) return;
       const proves = (password: string): boolean =>
         password !== '' && reply.includes(this.#digestOf(hash.sha256Hex(password), runId, challenge));
@@ -118,16 +118,16 @@ export class PeerLogins {
   }
 
   /** The reply to another sentinel's challenge; null if it is about an address that this sentinel does not announce. */
-  answer(challenge: Challenge): string[] | null {
+  respondToChallenge(challenge: Challenge): string[] | null {
     const { acl, announcedPort, masters, mistakes, myId, options, platform } = this.sentinel;
-    const isOwnHost = challenge.host === options.announceIp || mistakes.hasAnnounced(challenge.host);
-    if (!isOwnHost || challenge.port !== announcedPort) return null;
-    const own = [this.#password, masters.get(challenge.masterName)?.settings.authPass ?? '']
+    const isLocalHost = challenge.host === options.announceIp || mistakes.hasAnnounced(challenge.host);
+    if (!isLocalHost || challenge.port !== announcedPort) return null;
+    const localHashes = [this.#password, masters.get(challenge.masterName)?.settings.authPass ?? '']
       .filter((password) => password !== '')
       .map((password) => platform.hash.sha256Hex(password));
     const user = acl.find(challenge.user);
     const accepted = user !== undefined && this.isPeerUser(user) ? user.passwords : [];
-    return [...new Set([...own, ...accepted])]
+    return [...new Set([...localHashes, ...accepted])]
       .slice(0, MAX_PASSWORDS)
       .map((passwordHash) => this.#digestOf(passwordHash, myId, challenge));
   }

@@ -62,36 +62,36 @@ export const URGENT_INFO_MS = 1000;
 /** The INFO period of a replica whose next reply the failover waits for. */
 export const WATCHED_INFO_MS = 100;
 /** How often peers are queried while the master is SDOWN but not ODOWN, with few masters. */
-const EAGER_ASK_MS = 100;
-const EAGER_ASK_PER_MASTER_MS = 10;
+const EAGER_QUERY_MS = 100;
+const EAGER_QUERY_PER_MASTER_MS = 10;
 /** The minimum interval between two queries to a peer that has just queried this sentinel. */
-export const PROMPTED_ASK_MS = 10;
+export const PROMPTED_QUERY_MS = 10;
 
 /**
  * With many masters peers are queried less often. That delays nothing, because a peer that begins to suspect the master sends a query
  * itself.
  */
-export function eagerAskMs(masterCount: number): number {
-  return Math.max(EAGER_ASK_MS, masterCount * EAGER_ASK_PER_MASTER_MS);
+export function eagerQueryMs(masterCount: number): number {
+  return Math.max(EAGER_QUERY_MS, masterCount * EAGER_QUERY_PER_MASTER_MS);
 }
 
 /** Each monitored master adds this much to the interval between hellos through a server, which saves CPU time. */
 const HELLO_GAP_PER_MASTER_MS = 40;
 /** The maximum hello interval, in publish periods: less than the four for which a sentinel waits for hellos before it corrects a server. */
-const LONGEST_HELLO_GAP_PERIODS = 3;
+const MAX_HELLO_GAP_PERIODS = 3;
 
 /**
  * The time between two hellos through a server. Each one wakes all sentinels, so with many masters they are rarer. Sentinels
  * that know each other also send their hellos directly, in each publish period.
  */
 export function serverHelloGapMs({ publishMs }: Periods, masterCount: number): number {
-  const wantedMs = Math.min(masterCount * HELLO_GAP_PER_MASTER_MS, LONGEST_HELLO_GAP_PERIODS * publishMs);
+  const wantedMs = Math.min(masterCount * HELLO_GAP_PER_MASTER_MS, MAX_HELLO_GAP_PERIODS * publishMs);
   return Math.max(publishMs, wantedMs);
 }
 
 /** The maximum interval between two PINGs with few masters. A frozen instance is noticed at most this late. */
-const LONGEST_PING_GAP_MS = 100;
-const SHORTEST_PING_GAP_MS = 5;
+const MAX_PING_GAP_MS = 100;
+const MIN_PING_GAP_MS = 5;
 
 /**
  * With many masters the PINGs would take most of the CPU. So each monitored master adds this much to the time between two PINGs
@@ -104,7 +104,7 @@ export const PING_GAP_PER_MASTER_MS = { master: 2, replica: 5, sentinel: 0 } as 
  * @param wantedMs a longer time that would save CPU
  */
 export function pingGapMs(periods: Periods, downAfterMs: number, wantedMs = 0): number {
-  const usualMs = Math.min(downAfterMs / 10, LONGEST_PING_GAP_MS);
+  const usualMs = Math.min(downAfterMs / 10, MAX_PING_GAP_MS);
   const sparingMs = Math.min(downAfterMs / 3, wantedMs);
-  return Math.max(SHORTEST_PING_GAP_MS, Math.min(periods.pingMs, Math.max(usualMs, sparingMs)));
+  return Math.max(MIN_PING_GAP_MS, Math.min(periods.pingMs, Math.max(usualMs, sparingMs)));
 }

@@ -6,10 +6,10 @@
  */
 import { ReplyError, type Reply } from '../client/reply.js';
 import type { NodeId } from '../failover/identity.js';
-import { NOTHING } from './configuration/persistent-state.js';
-import type { Hello } from './hello.js';
+import { NO_DISCLOSURE } from './configuration/persistent-state.js';
+import type { Hello } from './hello-message.js';
 import { joinHostPort, type InstanceAddress } from './instances/address.js';
-import { clientNameOf } from './instances/links.js';
+import { clientNameOf } from './instances/link-factory.js';
 import type { MonitoredMaster } from './instances/master.js';
 import type { PeerTrust } from './instances/peer.js';
 import type { ServerInstance } from './instances/server-instance.js';
@@ -88,7 +88,7 @@ export class SenderChecks {
   ): void {
     for (const server of master.servers) {
       if (!server.link.isComplete || server.link.isOverloaded) continue;
-      server.send('CLIENT', ['LIST', 'TYPE', 'pubsub'], NOTHING, (reply) => {
+      server.send('CLIENT', ['LIST', 'TYPE', 'pubsub'], NO_DISCLOSURE, (reply) => {
         if (isDenial(reply)) return then(server, null);
         if (typeof reply !== 'string') return;
         const subscribers = parseSubscribers(reply);
@@ -105,7 +105,7 @@ export class SenderChecks {
     admit: Sender['admit'],
   ): void {
     if (subscribers === null) return admit('unverified');
-    const ownUser = master.settings.authUser === '' ? 'default' : master.settings.authUser;
+    const localUser = master.settings.authUser === '' ? 'default' : master.settings.authUser;
     for (const { ip, user } of subscriptionsOf(runId, subscribers)) {
       const admitAtAddress = (trust: PeerTrust): void => {
         const known = master.peers.get(runId);
@@ -121,9 +121,9 @@ export class SenderChecks {
         if (this.#sharesName(master, runId)) admit('unverified');
         else admit(trust === 'verified' && !isAtAddress ? 'probation' : trust);
       };
-      if (user === ownUser || user === '') admitAtAddress('verified');
+      if (user === localUser || user === '') admitAtAddress('verified');
       else
-        server.send('ACL', ['DRYRUN', user, 'SLAVEOF', 'NO', 'ONE'], NOTHING, (reply) => {
+        server.send('ACL', ['DRYRUN', user, 'SLAVEOF', 'NO', 'ONE'], NO_DISCLOSURE, (reply) => {
           if (reply === 'OK') admitAtAddress('verified');
           else if (isDenial(reply)) admitAtAddress('unverified');
         });

@@ -20,7 +20,11 @@ import { AddressChecks } from './address-checks.js';
 import { DownQueries } from './failover/down-queries.js';
 import { InstanceScheduler, earlier } from './instance-scheduler.js';
 import { ConfigurationStore } from './configuration/configuration-store.js';
-import { NOTHING, type PersistentMaster, type PersistentState } from './configuration/persistent-state.js';
+import {
+  NO_DISCLOSURE,
+  type PersistentMaster,
+  type PersistentState,
+} from './configuration/persistent-state.js';
 import {
   MY_ID_LENGTH,
   type MasterConfiguration,
@@ -28,35 +32,35 @@ import {
   type SentinelOptions,
 } from './configuration/configuration.js';
 import type { MasterSettings } from './configuration/master-settings.js';
-import { Detector } from './failover/detector.js';
+import { FailureDetector } from './failover/failure-detector.js';
 import { ExtendedProtocol } from './extended-protocol.js';
 import { ConfigurationMistakes } from './configuration-mistakes.js';
 import { SentinelEventPublisher } from './event-publisher.js';
-import { Failovers } from './failover/failovers.js';
-import { GROUP_CHANGED } from './hello.js';
+import { FailoverRunner } from './failover/failover-runner.js';
+import { GROUP_CHANGED } from './hello-message.js';
 import { GroupHistory } from './history/group-history.js';
 import { HistoryChecks } from './history/history-checks.js';
 import { HistoryStore } from './history/history-store.js';
-import { Hellos } from './hellos.js';
+import { HelloExchange } from './hello-exchange.js';
 import { groupOf, type InstanceWatcher, type WatchedInstance } from './instances/instance.js';
-import type { PingAnswer } from './instances/instance-link.js';
+import type { PingResponse } from './instances/instance-link.js';
 import { InputClock } from './input-clock.js';
 import { LostInstances } from './lost-instances.js';
-import { Links } from './instances/links.js';
+import { LinkFactory } from './instances/link-factory.js';
 import { MonitoredMaster } from './instances/master.js';
 import { Peer } from './instances/peer.js';
 import type { Periods } from './periods.js';
 import { Replica } from './instances/replica.js';
-import { ReportHandler } from './instances/report-handler.js';
+import { InfoHandler } from './instances/info-handler.js';
 import { Resolver } from './instances/resolver.js';
 import { SenderChecks } from './sender-checks.js';
 import { PeerLogins } from './peer-logins.js';
-import { Scripts } from './scripts.js';
+import { ScriptRunner } from './script-runner.js';
 import { MasterSwitcher } from './failover/master-switcher.js';
 import { Tilt, TILT_HEARTBEAT_MS } from './tilt.js';
 
 /** The dependencies from which a sentinel is made. */
-export interface SentinelParts {
+export interface SentinelDependencies {
   readonly platform: Platform;
   /** For connections to servers and other sentinels. */
   readonly network: Network;
@@ -74,7 +78,7 @@ export interface SentinelParts {
 }
 
 /** The points in a failover at which a crash can be simulated. */
-export type CrashMoment = 'election' | 'promotion';
+export type CrashPoint = 'election' | 'promotion';
 
 /** The wait before reconnecting after a reset, so that clients can see the empty state. */
 const RESET_RECONNECT_MS = 500;
@@ -94,17 +98,17 @@ export class Sentinel implements InstanceWatcher {
   readonly ledger = new VoteLedger();
   /** Names of masters that are no longer monitored. Their lines are removed from the file. */
   readonly formerMasters = new Set<string>();
-  readonly simulatedCrashes = new Set<CrashMoment>();
+  readonly simulatedCrashes = new Set<CrashPoint>();
 
   readonly events: SentinelEventPublisher;
   readonly store: ConfigurationStore;
   readonly tilt: Tilt;
-  readonly scripts: Scripts;
+  readonly scripts: ScriptRunner;
   readonly resolver: Resolver;
   readonly downQueries: DownQueries = new DownQueries(this);
-  readonly reports: ReportHandler = new ReportHandler(this);
-  readonly failovers: Failovers = new Failovers(this);
-  readonly hellos: Hellos = new Hellos(this);
+  readonly reports: InfoHandler = new InfoHandler(this);
+  readonly failovers: FailoverRunner = new FailoverRunner(this);
+  readonly hellos: HelloExchange = new HelloExchange(this);
   readonly historyChecks: HistoryChecks = new HistoryChecks(this);
   readonly historyStore: HistoryStore = new HistoryStore(this);
   readonly senderChecks: SenderChecks = new SenderChecks(this);
@@ -112,41 +116,41 @@ export class Sentinel implements InstanceWatcher {
   readonly addressChecks: AddressChecks = new AddressChecks(this);
   readonly masterSwitcher: MasterSwitcher = new MasterSwitcher(this);
   readonly protocol: ExtendedProtocol = new ExtendedProtocol(this);
-  readonly links: Links = new Links(this);
+  readonly links: LinkFactory = new LinkFactory(this);
   readonly lostInstances: LostInstances = new LostInstances(this);
   readonly mistakes: ConfigurationMistakes = new ConfigurationMistakes(this);
 
-  readonly #detector: Detector;
+  readonly #detector: FailureDetector;
   readonly #inputClock: InputClock;
   readonly #scheduler: InstanceScheduler<WatchedInstance>;
   readonly #port: () => number;
   #heartbeat: Timer | null = null;
 
-  constructor(parts: SentinelParts) {
-    const { platform, configuration, log, periods } = parts;
+  constructor(dependencies: SentinelDependencies) {
+    const { platform, configuration, log, periods } = dependencies;
     const { clock, timers, processes, random } = platform;
     this.platform = platform;
-    this.network = parts.network;
-    this.config = parts.config;
-    this.acl = parts.acl;
+    this.network = dependencies.network;
+    this.config = dependencies.config;
+    this.acl = dependencies.acl;
     this.log = log;
     this.periods = periods;
     this.options = configuration.options;
-    this.processId = parts.processId;
-    this.#port = parts.port;
+    this.processId = dependencies.processId;
+    this.#port = dependencies.port;
     this.myId = configuration.myId ?? toNodeId(random.hex(MY_ID_LENGTH));
     this.events = new SentinelEventPublisher({
       clock,
       log,
-      pubsub: parts.pubsub,
+      pubsub: dependencies.pubsub,
       ledger: this.ledger,
       myId: () => this.myId,
       whenOnDisk: (discloses, deliver) => this.store.whenOnDisk(discloses, deliver),
       notifyScript: (name, channel, payload) => this.#runNotificationScript(name, channel, payload),
     });
-    this.store = new ConfigurationStore(parts.writer, timers, log, () => this.#persistentState());
+    this.store = new ConfigurationStore(dependencies.writer, timers, log, () => this.#persistentState());
     this.tilt = new Tilt(clock, periods, (entered) => this.#tiltChanged(entered));
-    this.scripts = new Scripts({
+    this.scripts = new ScriptRunner({
       clock,
       timers,
       processes,
@@ -155,7 +159,7 @@ export class Sentinel implements InstanceWatcher {
     });
     this.resolver = new Resolver(this.network, this.options, log);
     this.#inputClock = new InputClock(platform, 2 * TILT_HEARTBEAT_MS);
-    this.#detector = new Detector(this.events, periods);
+    this.#detector = new FailureDetector(this.events, periods);
     this.#scheduler = new InstanceScheduler(
       platform,
       (instance) => this.#runDue(instance),
@@ -174,7 +178,7 @@ export class Sentinel implements InstanceWatcher {
     for (const master of this.masters.values()) this.#publishMonitoring(master);
     this.#inputClock.tick();
     this.#heartbeat = this.platform.timers.every(TILT_HEARTBEAT_MS, () => {
-      this.tilt.look();
+      this.tilt.checkClock();
       this.#inputClock.tick();
     });
   }
@@ -204,11 +208,11 @@ export class Sentinel implements InstanceWatcher {
   // Scheduling.
 
   checkNow(instance: WatchedInstance): void {
-    this.#scheduler.now(instance);
+    this.#scheduler.runNow(instance);
   }
 
   checkSoon(instance: WatchedInstance): void {
-    this.#scheduler.soon(instance);
+    this.#scheduler.runSoon(instance);
   }
 
   /** Sets the instance's alarm again, because something may be due earlier now. */
@@ -223,12 +227,12 @@ export class Sentinel implements InstanceWatcher {
 
   /** Applies changed periods or options. */
   rulesChanged(): void {
-    this.#scheduler.allSoon();
+    this.#scheduler.runAllSoon();
   }
 
   /** Does what is due for an instance. */
   #runDue(instance: WatchedInstance): void {
-    this.tilt.look();
+    this.tilt.checkClock();
     const master = groupOf(instance);
     const nowMs = this.nowMs();
     if (instance.link.isRunBy(instance)) instance.link.runDue(nowMs, this.#inputClock.limit(nowMs));
@@ -239,24 +243,25 @@ export class Sentinel implements InstanceWatcher {
   }
 
   #judge(instance: WatchedInstance, master: MonitoredMaster, nowMs: number): void {
-    const changed = this.#detector.judge(instance, master, nowMs, this.#inputClock.limit(nowMs));
+    const changed = this.#detector.updateSuspicion(instance, master, nowMs, this.#inputClock.limit(nowMs));
     if (instance.role === 'sentinel') this.downQueries.runDue(instance, nowMs);
     if (changed && instance.role !== 'sentinel') this.historyChecks.review(master);
     if (instance !== master) {
-      if (changed) this.failovers.look(master);
+      if (changed) this.failovers.reevaluate(master);
       return;
     }
     if (changed) for (const peer of master.peers.values()) this.checkNow(peer);
-    this.weigh(master);
+    this.updateAgreement(master);
   }
 
   /** Updates the agreement on the master's failure, and continues the failover. */
-  weigh(master: MonitoredMaster): void {
+  updateAgreement(master: MonitoredMaster): void {
     if (this.tilt.isActive) return;
-    const change = this.#detector.weigh(master, this.nowMs());
+    const change = this.#detector.updateAgreement(master, this.nowMs());
     // The choice of a replica needs INFO from after the agreement.
-    if (change === 'reached') for (const replica of master.replicas.values()) this.reports.ask(replica);
-    this.failovers.look(master);
+    if (change === 'reached')
+      for (const replica of master.replicas.values()) this.reports.requestInfo(replica);
+    this.failovers.reevaluate(master);
   }
 
   /** When something is due for an instance if nothing happens before; null for never. */
@@ -270,7 +275,7 @@ export class Sentinel implements InstanceWatcher {
     if (!instance.suspected) dueMs = earlier(dueMs, instance.suspicionDueMs());
     if (instance.role === 'sentinel') return earlier(dueMs, this.downQueries.dueMs(instance));
     if (instance.role === 'replica') return dueMs;
-    dueMs = earlier(dueMs, this.#detector.weighingDueMs(instance));
+    dueMs = earlier(dueMs, this.#detector.agreementDueMs(instance));
     return earlier(dueMs, this.failovers.dueMs(instance));
   }
 
@@ -283,7 +288,7 @@ export class Sentinel implements InstanceWatcher {
 
   #tiltChanged(entered: boolean): void {
     this.events.publish({ kind: 'tilt', entered });
-    if (!entered) this.#scheduler.allSoon();
+    if (!entered) this.#scheduler.runAllSoon();
   }
 
   // Events of the links.
@@ -295,7 +300,7 @@ export class Sentinel implements InstanceWatcher {
   linkUp(instance: WatchedInstance): void {
     instance.lastHelloMs = null;
     if (instance.role === 'sentinel') {
-      instance.asking = false;
+      instance.isQueryPending = false;
       const epoch = instance.master.election.requestedEpoch;
       this.peerLogins.challenge(instance, instance.address);
       this.protocol.identify(instance);
@@ -303,38 +308,38 @@ export class Sentinel implements InstanceWatcher {
         this.downQueries.requestVote(instance, epoch);
       }
     } else {
-      instance.infoAsked = 0;
+      instance.pendingInfoCount = 0;
       instance.identifiedSinceMs = null;
-      if (instance.role === 'master') instance.history.lastSeenMs = instance.link.suspicion.lastSignMs;
-      this.reports.ask(instance);
+      if (instance.role === 'master') instance.history.lastSeenMs = instance.link.suspicion.lastReplyMs;
+      this.reports.requestInfo(instance);
     }
   }
 
   linkChanged(instance: WatchedInstance): void {
     if (!instance.link.isUp) {
       if (instance.role === 'sentinel') {
-        instance.asking = false;
-        this.peerLogins.noteDisconnected(instance.link);
-      } else instance.infoAsked = 0;
-      if (this.isWatched(instance)) this.failovers.look(groupOf(instance));
+        instance.isQueryPending = false;
+        this.peerLogins.onDisconnected(instance.link);
+      } else instance.pendingInfoCount = 0;
+      if (this.isWatched(instance)) this.failovers.reevaluate(groupOf(instance));
     }
     if (instance.role === 'master' && instance.refusedSinceMs !== null && !instance.suspected)
       for (const replica of instance.replicas.values()) this.checkSoon(replica);
     this.checkSoon(instance);
   }
 
-  pinged(instance: WatchedInstance, answer: PingAnswer): void {
-    if (answer.kind === 'unacceptable') this.#logPingProblem(instance, answer.text);
-    else instance.pingProblem = '';
-    if (answer.kind === 'pong' && instance.role === 'master') instance.rebootedSinceMs = null;
+  pinged(instance: WatchedInstance, response: PingResponse): void {
+    if (response.kind === 'unacceptable') this.#logPingProblem(instance, response.text);
+    else instance.pingError = '';
+    if (response.kind === 'pong' && instance.role === 'master') instance.rebootedSinceMs = null;
     // The next PING waits for its alarm. If late replies caused PINGs immediately, a busy turn would never end.
     if (instance.suspected) this.checkNow(instance);
     else if (instance.link.isRunBy(instance)) this.rearm(instance);
   }
 
   helloReceived(instance: WatchedInstance, payload: string): void {
-    if (payload === GROUP_CHANGED) this.reports.askAll(groupOf(instance));
-    else if (instance.role !== 'sentinel') this.hellos.take(payload, { server: instance });
+    if (payload === GROUP_CHANGED) this.reports.requestInfoFromAll(groupOf(instance));
+    else if (instance.role !== 'sentinel') this.hellos.receive(payload, { server: instance });
   }
 
   #logPingProblem(instance: WatchedInstance, text: string): void {
@@ -342,7 +347,7 @@ export class Sentinel implements InstanceWatcher {
     const lacksProof = instance.role === 'sentinel' && this.peerLogins.withholdsPassword(instance.link);
     // The proof of a new peer is on its way.
     if (lacksProof && !instance.suspected) return;
-    if (code !== instance.pingProblem) {
+    if (code !== instance.pingError) {
       const { role, name, host, port } = instance.reference;
       this.log.warning(
         lacksProof
@@ -350,10 +355,10 @@ export class Sentinel implements InstanceWatcher {
               'All sentinels need the same requirepass, or the same sentinel-user and sentinel-pass.'
           : `The reply of ${role} ${name} to PING is not acceptable: ${text}`,
       );
-      instance.pingProblem = code;
+      instance.pingError = code;
     }
     if (code === 'BUSY' && instance.suspected && !instance.scriptKillSent) {
-      instance.scriptKillSent = instance.send('SCRIPT', ['KILL'], NOTHING, null);
+      instance.scriptKillSent = instance.send('SCRIPT', ['KILL'], NO_DISCLOSURE, null);
     }
   }
 
@@ -400,18 +405,18 @@ export class Sentinel implements InstanceWatcher {
     return count;
   }
 
-  addReplica(master: MonitoredMaster, address: InstanceAddress, tell: boolean): void {
+  addReplica(master: MonitoredMaster, address: InstanceAddress, notify: boolean): void {
     const known = master.findReplica(address);
     // The name's last IP address may be another server's by now. The next report then finds the replica.
     if (known !== null && known.address.host !== address.host) {
       this.resolver.resolve(address, () => undefined);
-      this.lostInstances.noteAlias(master, address, known.address);
+      this.lostInstances.recordAlias(master, address, known.address);
     }
     if (known !== null) return;
     const replica = new Replica(master, this.links.toServer(address, master.settings), this.nowMs());
     master.replicas.set(replica.name, replica);
     this.#scheduler.add(replica);
-    if (!tell) return;
+    if (!notify) return;
     this.events.publish({ kind: 'replica-found', master: master.reference, peer: replica.reference });
     this.store.save();
   }
@@ -550,7 +555,7 @@ export class Sentinel implements InstanceWatcher {
     const path = master.settings.clientReconfigScript;
     if (path === '') return;
     const { announceHostnames } = this.options;
-    const words = [from, to].flatMap((each) => [announcedHost(each, announceHostnames), String(each.port)]);
-    this.scripts.schedule(path, [master.name, role, 'start', ...words]);
+    const args = [from, to].flatMap((each) => [announcedHost(each, announceHostnames), String(each.port)]);
+    this.scripts.schedule(path, [master.name, role, 'start', ...args]);
   }
 }

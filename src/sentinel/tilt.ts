@@ -32,7 +32,7 @@ export class Tilt {
   }
 
   /** Checks the clock. Called regularly, and before each decision that depends on time. */
-  look(): void {
+  checkClock(): void {
     const wallMs = this.clock.nowMs();
     const sinceLastMs = wallMs - this.#lastWallMs;
     this.#lastWallMs = wallMs;

@@ -6,7 +6,7 @@
 import { ServedWorld } from '../../dist/simulator/serve/served-world.js';
 import { ConnectionEnd } from '../../dist/base/platform/virtual/network/connection-end.js';
 import { addressOf, shardPorts } from '../../dist/member/model/member-list.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../dist/member/times.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../dist/member/timeouts.js';
 import { printTable, readOptions } from './support/harness.mjs';
 
 const { machines, shards, seconds } = readOptions({ machines: 12, shards: 48, seconds: 10 });

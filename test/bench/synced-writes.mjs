@@ -51,7 +51,7 @@ async function openDisks() {
 
 async function startMembers({ directories }) {
   const ports = new ReservedPorts(platform);
-  const port = await ports.takeRow(1 + options.shards, 20_000, [1000, 2000, 3000]);
+  const port = await ports.reserveRange(1 + options.shards, 20_000, [1000, 2000, 3000]);
   const members = new ServedMembers(port);
   members.folderOf = (number) => join(directories[number - 1], 'member');
   const flags = [

@@ -3,16 +3,16 @@ import { existsSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { deleteLost } from '../../src/operations/backup/following/deletion.js';
+import { deleteLost } from '../../src/operations/backup/following/lost-data-deletion.js';
 import { sparedLosses } from '../../src/operations/backup/format/lineage.js';
 import { readCatalog } from '../../src/operations/backup/format/catalog.js';
 import { timelineOf, type Window } from '../../src/operations/backup/format/timeline.js';
-import { openPlace } from '../../src/operations/backup/place.js';
+import { openLocation } from '../../src/operations/backup/backup-location.js';
 import { parseAddress } from '../../src/client/address.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { withStorage } from '../../src/base/platform/node/storage/index.js';
 import { newMembers } from '../support/counting-client.js';
-import { MemoryPlace } from '../support/memory-place.js';
+import { MemoryBackupLocation } from '../support/memory-backup-location.js';
 import { digest, RealServers } from '../support/real-servers.js';
 import { nameOf, vedette } from '../support/restores.js';
 import { SentinelWorld, SERVER_PORT } from '../support/sentinel-world.js';
@@ -48,7 +48,10 @@ describe.each(RELEASES.filter((release) => existsSync(join(filesOf(release), 'ar
 
     // The recorded addresses may be those of other programs by now, so this network is a virtual one.
     test('is continued by a server that has restarted empty, and is pruned when the operator deletes it', async () => {
-      const [stored, place] = [await openPlace(withStorage(createNodePlatform()), folder), new MemoryPlace()];
+      const [stored, place] = [
+        await openLocation(withStorage(createNodePlatform()), folder),
+        new MemoryBackupLocation(),
+      ];
       for (const name of await stored.list('')) place.objects.set(name, readFileSync(join(folder, name)));
       const recorded = [...place.objects.keys()];
       const world = new SentinelWorld({ seed: 1, startMs: moments.at(-1)!.untilMs + 60_000 });

@@ -5,10 +5,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { formatAnswer, parseAnswer } from '../../src/failover/durable/answer.js';
+import { formatVoterStatus, parseVoterStatus } from '../../src/failover/durable/voter-status.js';
 import { formatRecord, parseRecord } from '../../src/failover/durable/group-record.js';
 import { formatState, parseState } from '../../src/failover/durable/persistent-state.js';
-import { groupIntroduction } from '../../src/replication/group/introduction.js';
+import { groupIntroduction } from '../../src/replication/group/replconf-handlers.js';
 import { BareGroup } from '../support/bare-group.js';
 import { DrivenMachine } from '../support/driven-machine.js';
 import { RELEASES } from './releases.js';
@@ -24,11 +24,13 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
     readonly files: ByServer;
   };
 
-  const master = parseAnswer(answers.master)!;
-  const other = parseAnswer(answers.restarted)!;
-  const [masterAddress, replicaAddress, otherAddress] = [master, parseAnswer(answers.replica)!, other].map(
-    ({ id }) => master.record!.members.find((member) => member.id === id)!,
-  );
+  const master = parseVoterStatus(answers.master)!;
+  const other = parseVoterStatus(answers.restarted)!;
+  const [masterAddress, replicaAddress, otherAddress] = [
+    master,
+    parseVoterStatus(answers.replica)!,
+    other,
+  ].map(({ id }) => master.record!.members.find((member) => member.id === id)!);
 
   const isRefused = /^0\.[12]\./.test(release);
 
@@ -46,7 +48,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
           expect({
             wasBehind: false,
             isIncumbent: false,
-            ...JSON.parse(formatAnswer(parseAnswer(text)!)),
+            ...JSON.parse(formatVoterStatus(parseVoterStatus(text)!)),
           }).toMatchObject(fields);
         }
       });
@@ -105,7 +107,7 @@ describe.each(RELEASES.filter((release) => existsSync(pathOf(release))))('with r
 
     test('names its former id, and follows their master', () => {
       const replica = upgraded();
-      const introduction = JSON.parse(formatAnswer(replica.machine.answer(replica))) as object;
+      const introduction = JSON.parse(formatVoterStatus(replica.machine.status(replica))) as object;
       expect(introduction).toMatchObject({
         formerIds: expect.arrayContaining([replicaAddress.id]),
         record: records.at(-1),

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
-import { valueOf } from '../../src/apps/topologies/kept-configuration.js';
+import { valueOf } from '../../src/apps/topologies/saved-configuration.js';
 import { CONFIGURATION_FILE, Member } from '../../src/apps/topologies/member.js';
 import { digest, offset, settle, syncCounts, until } from '../support/real-servers.js';
 import { contentsOf, filesOf, moveToFreePorts, nodesWithSlots, RELEASES } from './releases.js';

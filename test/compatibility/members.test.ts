@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Reply } from '../../src/client/reply.js';
-import { DAMAGED_FILES } from '../simulator/serve/damage.js';
+import { CORRUPTIBLE_FILES } from '../simulator/serve/file-corruption.js';
 import { DIRECTORY, type ServedWorld } from '../simulator/serve/served-world.js';
 import { freeMemberPort } from '../support/ports.js';
 import { connect, LIMIT_MS } from '../support/served-calls.js';
@@ -67,10 +67,10 @@ describe.each(groups)('the folders of release $release give $title', ({ folder, 
           JSON.parse(readFileSync(join(folder, String(number), name), 'utf8')) as Record<string, unknown>,
           JSON.parse(disk.text(join(DIRECTORY, name))!),
         ];
-        if (DAMAGED_FILES.state.test(name)) {
+        if (CORRUPTIBLE_FILES.state.test(name)) {
           const [{ id, secret }, now] = read();
           expect(now).toMatchObject({ id, secret, group: { id: group } });
-        } else if (DAMAGED_FILES.vote.test(name)) {
+        } else if (CORRUPTIBLE_FILES.vote.test(name)) {
           const [{ member, origin }, now] = read();
           // A server of 0.2.0 gets a new id at its first start.
           if (origin !== undefined) expect(now).toMatchObject({ member });

@@ -64,7 +64,7 @@ describe.each(releases)('a migration of release $release', ({ release, migration
       const part = { processName: source.host, configPath: '/source/redis.conf' };
       const { disk } = world.virtualWorld.host(source.host);
       disk.put(part.configPath, `${disk.text(part.configPath)}dir /source\n`);
-      world.parts.add({ name: source.host, kind: 'server', port: source.port, lines: [], part });
+      world.components.add({ name: source.host, kind: 'server', port: source.port, lines: [], part });
       world.advance(1000);
 
       for (const step of steps) {

@@ -1,7 +1,7 @@
 /** Starts members from recorded directories. Virtual machines get the recorded addresses, so this is an upgrade in place. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { DAMAGED_FILES, readFiles } from '../simulator/serve/damage.js';
+import { CORRUPTIBLE_FILES, readFiles } from '../simulator/serve/file-corruption.js';
 import { DIRECTORY, ServedWorld, type ServedOptions } from '../simulator/serve/served-world.js';
 import { untilReady } from '../support/served-calls.js';
 
@@ -38,8 +38,8 @@ export function installMachine(world: ServedWorld, host: string, from: string, t
 function makeOriginal(world: ServedWorld, host: string): void {
   const { disk } = world.virtualWorld.host(host);
   const idOf = (path: string): string => disk.identity(path)!.id;
-  const logs = [...readFiles(world, host, DAMAGED_FILES.log).keys()];
-  for (const [path, text] of readFiles(world, host, DAMAGED_FILES.vote)) {
+  const logs = [...readFiles(world, host, CORRUPTIBLE_FILES.log).keys()];
+  for (const [path, text] of readFiles(world, host, CORRUPTIBLE_FILES.vote)) {
     const withOrigin = text.replace(/(?<="origin": ")[^"]*/, `<${idOf(dirname(path))} ${idOf(path)}>`);
     disk.put(
       path,

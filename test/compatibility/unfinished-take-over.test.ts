@@ -20,7 +20,7 @@ test('the directory of an unfinished take-over opens, and forms a group only aft
   world.advance(5000);
   expect(world.masters).toEqual([]);
   for (const host of HOSTS)
-    expect(world.notesOf(host)).toEqual([
+    expect(world.conditionsOf(host)).toEqual([
       expect.stringMatching(/later writes.*vedette migrate.*server\.conf/),
     ]);
 

@@ -10,11 +10,11 @@ import { RealServers } from '../support/real-servers.js';
 
 const ROUNDS = Number(process.env.VEDETTE_CRASH_ROUNDS ?? 4);
 const START_LIMIT_MS = 60_000;
-const LONGEST_LIFE_MS = 400;
+const MAX_LIFE_MS = 400;
 /** Writes sent before the replies arrive, so that many of them share an fsync. */
 const PIPELINE = 8;
 /** The writes that `everysec` may lose when the process is killed: those that waited for a running fsync. */
-const LONGEST_LOSS_MS = 2000;
+const MAX_LOSS_MS = 2000;
 
 /** Writes numbers in order until the server is killed. */
 async function writeUntilKilled(
@@ -25,7 +25,7 @@ async function writeUntilKilled(
   const acknowledgedAtMs: number[] = [];
   const client = new RawClient(server.address.port);
   for (let i = 0; i < PIPELINE; i++) client.send(['RPUSH', 'numbers', ++sent]);
-  setTimeout(() => void server.kill(), Math.random() * LONGEST_LIFE_MS);
+  setTimeout(() => void server.kill(), Math.random() * MAX_LIFE_MS);
   for (let reply = await client.next(); reply !== CLOSED; reply = await client.next()) {
     if (typeof reply !== 'number') continue;
     acknowledgedAtMs[reply] = Date.now();
@@ -51,7 +51,7 @@ describe.each(['always', 'everysec'])('appendfsync %s', (policy) => {
         const numbers = (await server.call('LRANGE', 'numbers', '0', '-1')) as string[];
         await server.restart(START_LIMIT_MS);
 
-        const bound = policy === 'always' ? Infinity : killedAtMs - LONGEST_LOSS_MS;
+        const bound = policy === 'always' ? Infinity : killedAtMs - MAX_LOSS_MS;
         let promised = acknowledgedAtMs.length - 1;
         while (promised > count && (acknowledgedAtMs[promised] ?? 0) > bound) promised--;
         expect(numbers).toEqual(numbers.map((_, index) => String(index + 1)));

@@ -17,7 +17,7 @@ const SEEDS = Number(process.env.VEDETTE_CRASH_SEEDS ?? 60);
  * The writes that `everysec` may lose: those of a second until the next fsync is due, of a tick of the timer, and of
  * the fsync itself.
  */
-const LONGEST_LOSS_MS = 2000;
+const MAX_LOSS_MS = 2000;
 /** Much more than needed, because the machine may be slow. */
 const LIMIT_MS = 60_000 + SEEDS * 500;
 const LIVES = 3;
@@ -142,7 +142,7 @@ function run(seed: string, policy: Policy, withFaults: boolean): void {
     const found = survivors(server);
     if (life > 0) {
       // A failed fsync makes nothing durable, and the server then refuses further writes.
-      const safeUntilMs = Math.min(crashedAtMs, witness.troubleAtMs) - LONGEST_LOSS_MS;
+      const safeUntilMs = Math.min(crashedAtMs, witness.troubleAtMs) - MAX_LOSS_MS;
       expect(found).toBeGreaterThanOrEqual(
         policy === 'always' ? witness.acknowledged : witness.acknowledgedBy(safeUntilMs),
       );

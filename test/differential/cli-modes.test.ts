@@ -86,7 +86,7 @@ describe('modes that read all keys', () => {
     [['--memkeys-samples', '1']],
   ])('%j prints the same', async (args) => {
     await compare(args);
-    await compare(args, { isForPerson: true });
+    await compare(args, { isHumanReadable: true });
   });
 
   // Reading a key may change its access counter.
@@ -130,8 +130,8 @@ describe('measurements', () => {
         .join('\n')
         .replace(/[0-9.]+ */g, '0 ');
     const until = /(\n.*){4}/;
-    const stock = await runStock(withPort(['--stat', '-i', '0.02']), { until, isForPerson: true });
-    const ours = await runOurs(withPort(['--stat', '-i', '0.02']), { until, isForPerson: true });
+    const stock = await runStock(withPort(['--stat', '-i', '0.02']), { until, isHumanReadable: true });
+    const ours = await runOurs(withPort(['--stat', '-i', '0.02']), { until, isHumanReadable: true });
     expect(columns(ours.output)).toBe(columns(stock.output));
   });
 
@@ -258,7 +258,7 @@ describe('--eval', () => {
   ])('%j %j gives the same output', async (script, args) => {
     writeFileSync(path, script);
     await compare(['--eval', path, ...args]);
-    await compare(['-e', '--eval', path, ...args], { isForPerson: true });
+    await compare(['-e', '--eval', path, ...args], { isHumanReadable: true });
   });
 
   test('a missing file gives the same error', async () => {
@@ -281,7 +281,7 @@ describe('help', () => {
   });
 
   test('help at the prompt prints the same', async () => {
-    await compare([], { input: 'help set\n:set nohints\nPING\n', isForPerson: true });
+    await compare([], { input: 'help set\n:set nohints\nPING\n', isHumanReadable: true });
   });
 });
 

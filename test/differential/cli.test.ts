@@ -25,7 +25,7 @@ afterAll(async () => {
 });
 
 /** Runs both programs in turn and expects no difference. */
-async function compare(args: readonly string[], options: { input?: string; isForPerson?: boolean } = {}) {
+async function compare(args: readonly string[], options: { input?: string; isHumanReadable?: boolean } = {}) {
   await compareClis(server.address.port, args, options);
 }
 
@@ -87,9 +87,9 @@ describe.each([
 
 describe('options', () => {
   test('a terminal gets the output of --no-raw', async () => {
-    await compare(['LRANGE', 'list', '0', '-1'], { isForPerson: true });
-    await compare(['NOSUCH'], { isForPerson: true });
-    await compare(['INFO', 'keyspace'], { isForPerson: true });
+    await compare(['LRANGE', 'list', '0', '-1'], { isHumanReadable: true });
+    await compare(['NOSUCH'], { isHumanReadable: true });
+    await compare(['INFO', 'keyspace'], { isHumanReadable: true });
   });
 
   test.each([
@@ -137,11 +137,11 @@ describe('options', () => {
 describe('commands from a pipe', () => {
   test.each([false, true])(
     'commands are executed in the same way, with the format for terminals: %s',
-    async (isForPerson) => {
+    async (isHumanReadable) => {
       const input =
         'SET k 1\nget k\nNOSUCH\n"unbalanced\n\nSELECT 2\nGET k\nMULTI\nSET x 1\nEXEC\n' +
         'HELLO 3\nHGETALL none\n3 PING\nDISCARD\nMULTI\nSELECT 5\nDISCARD\nSELECT 0\nEXISTS x\nDEL k';
-      const options = { input: input.replace('HELLO 3\n', ''), isForPerson };
+      const options = { input: input.replace('HELLO 3\n', ''), isHumanReadable };
       await compare([], options);
     },
   );

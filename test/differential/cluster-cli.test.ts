@@ -49,7 +49,7 @@ describe('the same output and status', () => {
 
   test('colours are the same', async () => {
     // redis-cli also writes colours into a pipe.
-    const onTerminal = { environment: { TERM: 'xterm-256color' }, isForPerson: true };
+    const onTerminal = { environment: { TERM: 'xterm-256color' }, isHumanReadable: true };
     const { output } = await compare(['check', address], onTerminal);
     expect(output).toContain('\x1b[32;1m[OK]');
     await compare(['del-node', address, ids[0]!], onTerminal);
@@ -57,8 +57,8 @@ describe('the same output and status', () => {
 
   test.each([
     [{ environment: { TERM: 'xterm' } }],
-    [{ environment: { TERM: 'xterm', NO_COLOR: '1' }, isForPerson: true }],
-    [{ environment: { TERM: 'dumb' }, isForPerson: true }],
+    [{ environment: { TERM: 'xterm', NO_COLOR: '1' }, isHumanReadable: true }],
+    [{ environment: { TERM: 'dumb' }, isHumanReadable: true }],
   ])('the output has no colours: %j', async (run) => {
     const { output } = await runVedetteCli(['--cluster', 'check', address], run);
     expect(output).toContain('[OK]');

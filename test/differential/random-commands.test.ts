@@ -16,7 +16,7 @@ import { BEFORE_CLAIMS, BEFORE_LONG_STREAMS, claims, longStreams } from './rando
 
 /** The environment can ask for more runs: `DIFFERENTIAL_RUNS=5000`. */
 const RUNS = { redis: 200, redis8: 100, valkey9: 100 };
-const LEAST_COMMANDS_PER_RUN = 700;
+const MIN_COMMANDS_PER_RUN = 700;
 const TIME_LIMIT_MS = 240_000;
 
 describe.each(ORACLES)(
@@ -70,7 +70,7 @@ describe.each(ORACLES)(
     });
 
     test('for at least the expected number of commands', () => {
-      expect(servers.comparedCommands).toBeGreaterThan(runs * LEAST_COMMANDS_PER_RUN);
+      expect(servers.comparedCommands).toBeGreaterThan(runs * MIN_COMMANDS_PER_RUN);
     });
   },
 );

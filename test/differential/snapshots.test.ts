@@ -186,7 +186,7 @@ describe.each(ORACLES)('snapshots and %s', (oracle) => {
         const theirs = await stock.client.dumpBuffer(key);
         const decoded = decodeDumpPayload(theirs, DEFAULT_ENCODING_LIMITS, true);
         if (!decoded.ok) throw new Error(`${key}: ${decoded.problem}`);
-        const ours = new DumpEncoder({ compression: i % 2 === 0 }).whole(decoded.content);
+        const ours = new DumpEncoder({ compression: i % 2 === 0 }).complete(decoded.content);
         await stock.client.call('RESTORE', 'restored', '0', ours, 'REPLACE');
         const [before, after] = (await stock.client.call(
           'DEBUG',

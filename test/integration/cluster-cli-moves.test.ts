@@ -109,7 +109,7 @@ describe('the bar', () => {
       '--cluster-yes',
     ];
     const { output, status } = await manage(['reshard', entry, ...choice], {
-      isForPerson: true,
+      isHumanReadable: true,
       environment: { TERM: 'vt100' },
     });
     expect(status).toBe(0);

@@ -155,7 +155,7 @@ describe('a cluster with Valkey', () => {
     onTestFinished(() => cluster.close());
     const theirs = cluster.nodes[0]!;
     await theirs.kill();
-    theirs.forgetAll(['cluster-databases 2']);
+    theirs.resetDirectory(['cluster-databases 2']);
     await theirs.start(20_000);
     const [ours, replica] = [await cluster.addNode('vedette'), await cluster.addNode('vedette')];
     await cluster.form(2);

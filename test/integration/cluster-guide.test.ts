@@ -181,7 +181,7 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
       moveBack,
       removeMaster,
       end,
-      moveWhole,
+      moveAtomically,
       repair,
       follow,
     ] = blocks;
@@ -222,7 +222,7 @@ describe.each(clusterEngines)('the guide to clusters, with %s programs', (engine
     await guide.agreed(6);
     if (engine === 'vedette') {
       const before = await guide.slotsOf(7002);
-      expect(await guide.run(moveWhole!)).toContain('6000-6099 8100-8199');
+      expect(await guide.run(moveAtomically!)).toContain('6000-6099 8100-8199');
       await waitUntil(platform, 30_000, async () =>
         (await guide.slotsOf(7002)) === before + 200 ? null : 'not moved',
       );

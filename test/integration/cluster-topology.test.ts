@@ -67,7 +67,7 @@ describe.each(clusterEngines)('a cluster of %s nodes', (engine) => {
     const events: string[] = [];
     const observer = new LocalObserver(platform, topology);
     observer.on('step', (step) => {
-      const sighting = observer.sightingOf(step);
+      const sighting = observer.observedStepOf(step);
       if (sighting !== null) events.push(`${sighting.observer} ${sighting.event}`);
     });
     await observer.start();

@@ -5,7 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { LocalObserver } from '../../src/operations/monitoring/live/local-observer.js';
 import { parseResults } from '../../src/apps/vedette/compare/results-file.js';
-import { nameOfColumn } from '../../src/apps/vedette/compare/figures.js';
+import { nameOfColumn } from '../../src/apps/vedette/compare/column-statistics.js';
 import { SentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { oracleProgram } from '../support/oracles.js';
 import { needs } from '../support/programs.js';

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { ELECTION_DELAYS } from '../../src/apps/vedette/compare/settings.js';
-import { startSubject } from '../../src/apps/vedette/compare/trial/subject.js';
+import { startTrialTopology } from '../../src/apps/vedette/compare/trial/trial-topology.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
 import { exampleResults } from '../support/comparison.js';
 import { needs } from '../support/programs.js';
@@ -48,7 +48,7 @@ describe('vedette compare', { timeout: TRIALS_LIMIT_MS }, () => {
     async (electionDelay) => {
       const engine = { name: 'vedette', engine: 'vedette' } as const;
       const column = { mode: 'cluster', engine, durability: null, electionDelay } as const;
-      const { topology } = await startSubject(platform, column, {
+      const { topology } = await startTrialTopology(platform, column, {
         downAfterMs: 5000,
         overridesTimeouts: true,
         hasTls: false,

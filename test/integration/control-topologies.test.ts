@@ -55,7 +55,8 @@ test.each([
     '--config',
     config,
   );
-  if (words.includes('engine')) expect(topology.notes).toMatch(/does\s+not\s+know\s+them:\s+rdb-dialect/);
+  if (words.includes('engine'))
+    expect(topology.startupStderr).toMatch(/does\s+not\s+know\s+them:\s+rdb-dialect/);
   const { variables } = await topology.call('topology');
   const entry = variables.VEDETTE_PROXY ?? variables.VEDETTE_MASTER ?? variables.VEDETTE_NODES.split(',')[0];
   const list = variables.VEDETTE_MEMBERS ?? variables.VEDETTE_SENTINELS ?? variables.VEDETTE_NODES;

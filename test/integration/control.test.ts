@@ -109,7 +109,9 @@ test("the members have the files' settings and users, and the command says what 
     'down-after-milliseconds': '2000',
     'failover-timeout': '7000',
   });
-  expect(topology.notes).toMatch(/replaced[^]*logfile[^]*replicaof[^]*left\s+out[^]*notification-script/);
+  expect(topology.startupStderr).toMatch(
+    /replaced[^]*logfile[^]*replicaof[^]*left\s+out[^]*notification-script/,
+  );
   expect(statSync(join(variables.VEDETTE_DIRECTORY, 'server-1')).mode & 0o077).toBe(0);
 });
 

@@ -38,7 +38,7 @@ function magicOf(server: Member): string {
 /** Starts a server anew from a file or directory of another one. */
 async function load(server: Member, from: Member, name: string, ...directives: string[]): Promise<void> {
   await server.kill();
-  server.forgetAll(directives);
+  server.resetDirectory(directives);
   cpSync(`${from.directory}/${name}`, `${server.directory}/${name}`, { recursive: true });
   await server.start(LIMIT_MS);
 }

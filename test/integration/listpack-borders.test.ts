@@ -55,7 +55,7 @@ async function expectSame(copy: Member, original: Member): Promise<void> {
 
 async function load(reader: Member, writer: Member, name: string, ...directives: string[]): Promise<void> {
   await reader.kill();
-  reader.forgetAll([...ROOMY, ...directives]);
+  reader.resetDirectory([...ROOMY, ...directives]);
   cpSync(`${writer.directory}/${name}`, `${reader.directory}/${name}`, { recursive: true });
   await reader.start(LIMIT_MS);
 }

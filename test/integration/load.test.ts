@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Load } from '../../src/operations/monitoring/load/load.js';
 import { clientAt, formed } from '../support/counting-client.js';
 import { needs, pathOf } from '../support/programs.js';
-import { missingLines, outputOf } from '../support/shown-output.js';
+import { missingLines, outputOf } from '../support/documented-output.js';
 
 const KEY = '<img src=x>\x1b[2J';
 const SHOWN_KEY = '<img src=x>\\x1b[2J';

@@ -10,7 +10,7 @@ import { Member } from '../../src/apps/topologies/member.js';
 import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { codeBlocks } from '../support/documentation.js';
 import { CURRENT_ORACLES, oracleEngine, oracleProgram } from '../support/oracles.js';
-import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
+import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/documented-steps.js';
 import { needs } from '../support/programs.js';
 import { contentsOf, expectContents, VariedWriter } from '../support/varied-writer.js';
 

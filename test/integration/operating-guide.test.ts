@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { GuideProject } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { needs } from '../support/programs.js';
-import { missingLines, shownCommands } from '../support/shown-output.js';
+import { missingLines, shownCommands } from '../support/documented-output.js';
 
 const END = 'end of the block';
 /** These change nothing, so they are repeated until the group has got there. */

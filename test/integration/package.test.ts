@@ -26,7 +26,7 @@ import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { BUNDLERS } from '../support/bundlers.js';
 import { exampleOf, shellBlocks } from '../support/documentation.js';
-import { FLAGS_FOR_A_SURE_END, InstalledPackage } from '../support/installed-package.js';
+import { CLEAN_EXIT_FLAGS, InstalledPackage } from '../support/installed-package.js';
 import { needs, pathOf } from '../support/programs.js';
 import { freeMemberPort, freePort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
@@ -272,7 +272,7 @@ test.each([
     renameSync(installed.directory, `${installed.directory}-aside`);
     onTestFinished(() => renameSync(`${installed.directory}-aside`, installed.directory));
     const outputOf = async (name: string, ...args: string[]): Promise<string> => {
-      const words = [...FLAGS_FOR_A_SURE_END, `${name}.${form.extension}`, ...args];
+      const words = [...CLEAN_EXIT_FLAGS, `${name}.${form.extension}`, ...args];
       return (await run(process.execPath, words, { cwd: directory, timeout: 120_000, killSignal: 'SIGKILL' }))
         .stdout;
     };

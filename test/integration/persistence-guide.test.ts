@@ -9,7 +9,7 @@ import { startCommand } from '../support/commands.js';
 import { codeBlocks, GuideProject } from '../support/documentation.js';
 import { freePort } from '../support/ports.js';
 import { OUR_SERVER, RunningServer } from '../support/running-server.js';
-import { missingLines, outputOf } from '../support/shown-output.js';
+import { missingLines, outputOf } from '../support/documented-output.js';
 
 const BLOCKS = [
   'docs/backups.md#restore-to-a-point-in-time',

@@ -9,7 +9,7 @@ import { codeBlocks, GuideProject, textOf } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { DEBIAN_GO_PATH, needs } from '../support/programs.js';
 import { ServedMembers } from '../support/served-members.mjs';
-import { missingLines, outputOf } from '../support/shown-output.js';
+import { missingLines, outputOf } from '../support/documented-output.js';
 
 needs('loopback-addresses');
 

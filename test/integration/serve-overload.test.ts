@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/times.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/timeouts.js';
 import { clientAt, masterOf } from '../support/counting-client.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';

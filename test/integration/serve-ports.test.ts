@@ -3,7 +3,12 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { HEADER_BYTES, HeaderAt, PROTOCOL_VERSION, SIGNATURE } from '../../src/cluster/bus/layout.js';
+import {
+  HEADER_BYTES,
+  HeaderOffset,
+  PROTOCOL_VERSION,
+  SIGNATURE,
+} from '../../src/cluster/bus/wire-format.js';
 import { typeNumberOf } from '../../src/cluster/bus/message.js';
 import { newMembers, THREE } from '../support/counting-client.js';
 import { needs } from '../support/programs.js';
@@ -39,10 +44,10 @@ function listeningPorts(pids: readonly number[]): number[] {
 function meetMessage(): Buffer {
   const bytes = Buffer.alloc(HEADER_BYTES);
   bytes.write(SIGNATURE, 'latin1');
-  bytes.writeUInt32BE(HEADER_BYTES, HeaderAt.totalLength);
-  bytes.writeUInt16BE(PROTOCOL_VERSION, HeaderAt.version);
-  bytes.writeUInt16BE(typeNumberOf('meet'), HeaderAt.type);
-  bytes.write('a'.repeat(40), HeaderAt.sender, 'latin1');
+  bytes.writeUInt32BE(HEADER_BYTES, HeaderOffset.totalLength);
+  bytes.writeUInt16BE(PROTOCOL_VERSION, HeaderOffset.version);
+  bytes.writeUInt16BE(typeNumberOf('meet'), HeaderOffset.type);
+  bytes.write('a'.repeat(40), HeaderOffset.sender, 'latin1');
   return bytes;
 }
 

@@ -16,7 +16,7 @@ import {
 } from '../support/counting-client.js';
 import { codeBlocks } from '../support/documentation.js';
 import type { ServedMembers } from '../support/served-members.mjs';
-import { missingLines, outputOf } from '../support/shown-output.js';
+import { missingLines, outputOf } from '../support/documented-output.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const PAGES = ['docs/troubleshooting.md', 'docs/moving.md', 'docs/reference/member.md', 'docs/sharding.md'];

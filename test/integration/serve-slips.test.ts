@@ -7,7 +7,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import { ServedMembers } from '../support/served-members.mjs';
-import { missingLines, outputOf } from '../support/shown-output.js';
+import { missingLines, outputOf } from '../support/documented-output.js';
 
 const SERVER = join(import.meta.dirname, '../../bin/vedette-server');
 const PATIENTLY = { timeout: 120_000, interval: 500 };

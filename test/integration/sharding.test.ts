@@ -6,7 +6,7 @@ import { clientAt, formed, newMembers, THREE, whileCounting } from '../support/c
 import { codeBlocks } from '../support/documentation.js';
 import { freeMemberPort } from '../support/ports.js';
 import type { ServedMembers } from '../support/served-members.mjs';
-import { missingLines, outputOf } from '../support/shown-output.js';
+import { missingLines, outputOf } from '../support/documented-output.js';
 
 const PAGE = 'docs/sharding.md';
 const LIMIT = { timeout: 600_000 };

@@ -1,6 +1,6 @@
 /** A scraper that sends a whole password file, as Prometheus does with the chart's Secret. */
 import { expect, onTestFinished, test } from 'vitest';
-import { openSite, respond } from '../../src/operations/monitoring/web/site.js';
+import { openSite, respond } from '../../src/operations/monitoring/web/http-server.js';
 import { VirtualWorld } from '../../src/base/platform/virtual/index.js';
 
 test.each([

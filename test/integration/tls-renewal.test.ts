@@ -22,7 +22,7 @@ const DAY_MS = 24 * 3_600_000;
 const LIMIT_MS = 30_000;
 const BUS_PORT_DISTANCE = 10_000;
 /** The servers look twice a second. A busy machine may add to that. */
-const LONGEST_RENEWAL_MS = 3000;
+const MAX_RENEWAL_MS = 3000;
 const START = { tls: true, processes: true };
 
 const closers: (() => unknown)[] = [];
@@ -97,7 +97,7 @@ class Renewal {
         until(`port ${port} is renewed`, async () => (await this.serialAt(port)) === serialNumber),
       ),
     );
-    expect(Date.now() - replacedMs).toBeLessThan(LONGEST_RENEWAL_MS);
+    expect(Date.now() - replacedMs).toBeLessThan(MAX_RENEWAL_MS);
   }
 
   /** Ends the load. */

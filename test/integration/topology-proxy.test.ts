@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { completeSettings } from '../../src/apps/vedette/compare/command.js';
 import { planOf, runComparison } from '../../src/apps/vedette/compare/run.js';
-import { RunningCounter } from '../../src/apps/vedette/up/running-counter.js';
+import { DemoCounter } from '../../src/apps/vedette/up/demo-counter.js';
 import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { waitUntil } from '../../src/apps/topologies/wait.js';
 import { platformInOneSession } from '../support/one-session.js';
@@ -21,7 +21,7 @@ test('the counter of `vedette up` reports a gap', OPTIONS, async () => {
   onTestFinished(() => topology.close());
   let state = '';
   const reports: string[] = [];
-  const counter = new RunningCounter(platform, topology, topology.proxy!, {
+  const counter = new DemoCounter(platform, topology, topology.proxy!, {
     onState: (text) => (state = text),
     onReport: (text) => reports.push(text),
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { runVedette } from '../../src/apps/vedette/program.js';
-import { servedPorts } from '../../src/apps/vedette/up/served-topology.js';
+import { serveGroupPorts } from '../../src/apps/vedette/up/serve-group-topology.js';
 import { waitForFreePorts } from '../../src/apps/topologies/topology.js';
 import type { Load } from '../../src/operations/monitoring/load/load.js';
 import { freeMemberPort } from '../support/ports.js';
@@ -24,7 +24,7 @@ test(
     const terminal = new ScriptedTerminal(true);
     const ended = runVedette(platform, terminal, [...args, '--watch-port', String(port + 1999)]);
     onTestFinished(async () => {
-      if (terminal.takesKeys) terminal.press('q');
+      if (terminal.isReadingKeys) terminal.press('q');
       await ended;
     }, 60_000);
     const press = async (key: string, ...patterns: RegExp[]): Promise<void> => {
@@ -37,7 +37,7 @@ test(
       expect.poll(async () => (await fetch(`http://127.0.0.1:${at}/${path}`)).status, PATIENTLY).toBe(200);
     const untilReady = () => Promise.all([0, 1, 2].map((index) => untilOk(port + 2000 + index, 'ready')));
 
-    await expect.poll(() => terminal.errors || terminal.takesKeys, PATIENTLY).toBe(true);
+    await expect.poll(() => terminal.errors || terminal.isReadingKeys, PATIENTLY).toBe(true);
     await untilOk(port + 1999, 'health/failover');
     const proxiedCommands = async (at: number): Promise<number> => {
       const { waits } = (await (await fetch(`http://127.0.0.1:${at}/load.json`)).json()) as Load;
@@ -55,9 +55,9 @@ test(
     await press('q');
     expect(await ended).toBe(0);
     expect(terminal.output).not.toMatch(/a gap|gets the error/);
-    for (const internal of servedPorts(port).filter((each) => each >= port + 10_000))
+    for (const internal of serveGroupPorts(port).filter((each) => each >= port + 10_000))
       expect(terminal.output).not.toContain(`:${internal}`);
-    await waitForFreePorts(platform, servedPorts(port));
+    await waitForFreePorts(platform, serveGroupPorts(port));
     expect(readFileSync(join(directory, 'member-1', 'member.log'), 'utf8')).toContain('Listening on');
 
     const command = 'exit $(( 6 + $(bin/vedette-cli -u redis://$VEDETTE_PROXY EXISTS vedette:counter) ))';

@@ -6,7 +6,7 @@ import { startClusterTopology } from '../../src/apps/topologies/cluster/cluster-
 import type { Member } from '../../src/apps/topologies/member.js';
 import { startSentinelTopology } from '../../src/apps/topologies/sentinel-topology.js';
 import { codeBlocks } from '../support/documentation.js';
-import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/page-steps.js';
+import { STEP_LIMIT_MS, StepRunner, successorOf, terminate } from '../support/documented-steps.js';
 import { SteadyWriter } from '../support/steady-writer.js';
 
 const BLOCKS = codeBlocks('docs/service.md#upgrade-a-running-group');

@@ -77,7 +77,7 @@ describe('vedette up sentinel', () => {
     const ended = upSentinel(terminal, port, '--replicas', '1');
     await terminal.shows(/k kill a master/);
     expect(terminal.output).toContain(`vedette-cli -p ${port}`);
-    await waitUntil(platform, 30_000, () => Promise.resolve(terminal.takesKeys ? null : 'no keys'));
+    await waitUntil(platform, 30_000, () => Promise.resolve(terminal.isReadingKeys ? null : 'no keys'));
 
     terminal.press('s');
     await terminal.shows(new RegExp(`server-1 +127.0.0.1:${port} +\\d+ +master +up`));
@@ -109,7 +109,7 @@ describe('vedette up sentinel', () => {
     expect(terminal.output).toMatch(/^Starting a master, 1 replica, 3 sentinels \.\.\.\n/);
     expectFitting(terminal.output);
     expect(terminal.output).not.toContain('+vote-for-leader');
-    expect(terminal.takesKeys).toBe(false);
+    expect(terminal.isReadingKeys).toBe(false);
     expect(await isPortFree(platform, '127.0.0.1', port)).toBe(true);
   });
 
@@ -224,7 +224,7 @@ describe('vedette up cluster', () => {
     const ended = upCluster(terminal, port, '--engine', String(engine));
     await terminal.shows(/k kill a master/);
     expect(terminal.output).toContain(`vedette-cli -c -p ${port}`);
-    await waitUntil(platform, 30_000, () => Promise.resolve(terminal.takesKeys ? null : 'no keys'));
+    await waitUntil(platform, 30_000, () => Promise.resolve(terminal.isReadingKeys ? null : 'no keys'));
 
     terminal.press('s');
     await terminal.shows(new RegExp(`node-1 .*127.0.0.1:${port} .*master +up +0-5460`));

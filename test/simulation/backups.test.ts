@@ -6,7 +6,7 @@ import { timelineOf } from '../../src/operations/backup/format/timeline.js';
 import type { SeededRandom } from '../../src/base/platform/virtual/seeded-random.js';
 import type { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { PORT } from '../support/cluster-world.js';
-import { MemoryPlace } from '../support/memory-place.js';
+import { MemoryBackupLocation } from '../support/memory-backup-location.js';
 import { ReshardingWorld, SLOT, TAG } from '../support/resharding.js';
 import { SENTINEL_PORT, SentinelWorld } from '../support/sentinel-world.js';
 import { SimulatedBackups, type Named } from '../support/simulated-backups.js';
@@ -19,7 +19,7 @@ const QUIET_MS = 1200;
 
 type Data = Record<string, string>;
 
-class FailingPlace extends MemoryPlace {
+class FailingPlace extends MemoryBackupLocation {
   fault: 'none' | 'down' | 'loses replies' | 'keeps all' = 'none';
   failures = 0;
 

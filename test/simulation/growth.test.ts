@@ -49,7 +49,7 @@ class Deployment {
   constructor(options: ServedOptions) {
     this.hosts = options.members;
     this.world = formed({ ...options, directives: DIRECTIVES });
-    this.front = this.world.startFront('sidecar', options);
+    this.front = this.world.startSidecarProxy('sidecar', options);
     this.world.advance(1000);
   }
 
@@ -101,7 +101,7 @@ class Deployment {
   measure(): Sizes {
     const { world } = this;
     world.advance(REST_MS);
-    const servers = world.parts.members.flatMap(({ dataService }) => dataService ?? []);
+    const servers = world.components.members.flatMap(({ dataService }) => dataService ?? []);
     const sizes = measureCollections([
       this.front,
       ...this.hosts.map((host) => world.machine(host).member!),
@@ -141,7 +141,7 @@ test('a group does not grow with switchovers, crashes of a server and clients', 
     group.churn();
     group.switchOver();
     // The other two servers live through all rounds.
-    world.killPart('c', 'server');
+    world.killComponent('c', 'server');
     world.advance(15_000);
     untilReady(world, group.hosts);
     for (const host of group.hosts) world.serverOf(host)!.persistence.aof.rewrites.schedule();
@@ -157,13 +157,13 @@ test('a sharded group does not grow with reshardings and clients', () => {
     expect(changeLayout(world, 'a', 3)).toBeNull();
     untilConverged(world, hosts);
     moveSlots(world, 1, 3, 0, 99);
-    expect(world.order('a', 'finish-layout')).toBeNull();
+    expect(world.adminCommand('a', 'finish-layout')).toBeNull();
     expect(changeLayout(world, 'a', 2)).toBeNull();
     world.advance(2000);
     moveSlots(world, 3, 1, 0, 99);
     world.until(() => layoutAt(world, 'a').shards.length === 2, LIMIT_MS);
     untilConverged(world, hosts);
-    expect(world.order('a', 'finish-layout')).toBeNull();
+    expect(world.adminCommand('a', 'finish-layout')).toBeNull();
   });
   expect(growth).toEqual([]);
 });

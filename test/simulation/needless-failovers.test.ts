@@ -57,6 +57,6 @@ test.for(Object.keys(CONDITIONS))(
     CONDITIONS[name]!(world, RUN_MS);
     expect(termAt(world, 'b')).toBe(term);
     expect(counter.problem).toBeNull();
-    expect(counter.longestWaitMs).toBeLessThan(2500);
+    expect(counter.maxLatencyMs).toBeLessThan(2500);
   },
 );

@@ -41,7 +41,7 @@ const PROOFS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   'shard-disk-hangs': { 'trials passed: disk-hang': 1, promotions: 1 },
 };
 /** A master needs two seconds to notice that it is cut off, and the deciders wait half a second. The rest is for the election. */
-const LONGEST_FAILOVER_MS = 5000;
+const MAX_FAILOVER_MS = 5000;
 
 /** The virtual time from the begin of the cut to the first promotion. */
 function failoverMs({ timeline }: RunOutcome): number {
@@ -54,8 +54,7 @@ describe('the scenario', () => {
     const outcome = await run(plan);
     expect(outcome.violations, `${story}\n${outcomeReport(outcome)}`).toEqual([]);
     expect(Object.fromEntries(outcome.coverage)).toMatchObject(PROOFS[plan.seed]!);
-    if (plan.seed.endsWith('cut-from-replicas'))
-      expect(failoverMs(outcome)).toBeLessThan(LONGEST_FAILOVER_MS);
+    if (plan.seed.endsWith('cut-from-replicas')) expect(failoverMs(outcome)).toBeLessThan(MAX_FAILOVER_MS);
   });
 });
 

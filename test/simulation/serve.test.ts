@@ -1,6 +1,6 @@
 /** Members of `vedette serve` go through the procedures of the manual, and through explicit faults. */
 import { describe, expect, test, vi } from 'vitest';
-import { FOR_GOOD, type Fault, type Procedure } from '../simulator/faults/fault.js';
+import { PERMANENT, type Fault, type Procedure } from '../simulator/faults/fault.js';
 import type { PlannedMembers, ServedPlan } from '../simulator/plan/plan.js';
 import type { Coverage } from '../simulator/report/coverage.js';
 import { outcomeReport } from '../simulator/report/outcome-report.js';
@@ -84,8 +84,8 @@ describe('the master of a shard that needs votes dies, and only node-2 has its l
   async function eventsOf(pattern: RegExp, ...more: Fault[]): Promise<string[]> {
     const faults = [
       ...more,
-      at(1000, FOR_GOOD, { kind: 'partition', left: ['node-3'], right: ['node-1'] }),
-      at(1300, FOR_GOOD, { kind: 'kill', target: 'node-1' }),
+      at(1000, PERMANENT, { kind: 'partition', left: ['node-3'], right: ['node-1'] }),
+      at(1300, PERMANENT, { kind: 'kill', target: 'node-1' }),
     ];
     const lines: string[] = [];
     const outcome = await withVotesOfMasters(() =>
@@ -103,7 +103,7 @@ describe('the master of a shard that needs votes dies, and only node-2 has its l
   }
 
   test('node-3 copies them and takes over if node-2 does not reach the master node-5', async () => {
-    const cut = at(100, FOR_GOOD, { kind: 'partition', left: ['node-2'], right: ['node-5'] });
+    const cut = at(100, PERMANENT, { kind: 'partition', left: ['node-2'], right: ['node-5'] });
     expect(await eventsOf(/Copying them|leads its durable group/, cut)).toEqual([
       'node-3 Copying them',
       'node-3 leads its durable group',

@@ -1,6 +1,6 @@
 /** After each mistake at members of `vedette serve`, the status names the cause, and its verdict comes true. */
 import { describe, expect, test } from 'vitest';
-import { ROTATION_MS } from '../../src/member/times.js';
+import { ROTATION_MS } from '../../src/member/timeouts.js';
 import { CLIENT_MISTAKES, type ClientMistakeName } from '../simulator/serve/client-mistakes.js';
 import { MISTAKES, type MistakeName } from '../simulator/serve/mistakes.js';
 import { PASSWORD } from '../simulator/serve/served-world.js';

@@ -37,10 +37,10 @@ interface Progress {
   coverage: CoverageTotals;
 }
 
-const NOTHING_YET = { virtualMs: 0, tookMs: 0, coverage: { runs: 0, counts: {} } };
+const INITIAL_PROGRESS = { virtualMs: 0, tookMs: 0, coverage: { runs: 0, counts: {} } };
 
 const SAVE_EVERY = 10;
-const SAY_EVERY = 100;
+const PRINT_EVERY = 100;
 const FILE_MODE = 0o644;
 
 /** The file with the progress of a batch cannot be used. */
@@ -60,13 +60,13 @@ export class Batch<RunKind extends string> {
   /** Returns 1 when a rule was broken in any run. @throws ResumeFileError before the first one */
   async run(): Promise<number> {
     const { kinds, resumePath } = this.options;
-    if (resumePath !== null) this.remember(resumePath);
+    if (resumePath !== null) this.useResumeFile(resumePath);
     for (const kind of kinds) await this.runKind(kind);
     return Object.values(this.progress).some(({ failed }) => failed.length > 0) ? 1 : 0;
   }
 
   /** Continues from the file, or creates it now, so that a path that cannot be written fails before the first run. */
-  private remember(path: string): void {
+  private useResumeFile(path: string): void {
     const { disk } = this.platform;
     try {
       if (disk.statusSync(path) !== null)
@@ -79,7 +79,7 @@ export class Batch<RunKind extends string> {
 
   private async runKind(kind: RunKind): Promise<void> {
     const { from, seeds, limitMs } = this.options;
-    const progress = (this.progress[kind] ??= { next: from, failed: [], ...NOTHING_YET });
+    const progress = (this.progress[kind] ??= { next: from, failed: [], ...INITIAL_PROGRESS });
     const sum = new CoverageSum(progress.coverage);
     const { clock } = this.platform;
     const startedMs = clock.monotonicMs() - progress.tookMs;
@@ -97,7 +97,7 @@ export class Batch<RunKind extends string> {
       progress.next++;
       progress.coverage = sum.toTotals();
       if (sum.runs % SAVE_EVERY === 0) this.save();
-      if (sum.runs % SAY_EVERY === 0) {
+      if (sum.runs % PRINT_EVERY === 0) {
         const seconds = (progress.tookMs / 1000).toFixed(0);
         this.print(`${kind}: ${sum.runs} runs in ${seconds} s, ${progress.failed.length} failed\n`);
       }

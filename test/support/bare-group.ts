@@ -24,22 +24,22 @@ export class BareGroup extends Voters {
   /** Waits until a master acknowledges a write, and checks that it has all earlier ones. Returns the time that this took. */
   write(): number {
     const beganMs = this.nowMs;
-    expect(this.takesWrite(LIMIT_MS), this.describe()).toBe(true);
+    expect(this.acceptsWrite(LIMIT_MS), this.describe()).toBe(true);
     return this.nowMs - beganMs;
   }
 
   /** As {@link write}. Returns false if no master acknowledges it in this time. */
-  takesWrite(limitMs: number): boolean {
+  acceptsWrite(limitMs: number): boolean {
     const key = `key-${++this.writeCount}`;
-    const asked = new Set<string>();
+    const requested = new Set<string>();
     const replies: unknown[][] = [];
     for (const endMs = this.nowMs + limitMs; replies.length === 0; this.advance(STEP_MS)) {
       if (this.nowMs > endMs) return false;
-      for (const name of this.masters.filter((each) => !asked.has(each))) {
-        asked.add(name);
+      for (const name of this.masters.filter((each) => !requested.has(each))) {
+        requested.add(name);
         this.send(name, ['EVAL', WRITE_AND_LIST, 0, key], (reply) => {
           if (Array.isArray(reply)) replies.push(reply);
-          else asked.delete(name);
+          else requested.delete(name);
         });
       }
     }

@@ -35,7 +35,7 @@ afterAll(() => {
   file.meta.cpuSeconds = cpuSeconds() - secondsBefore;
 });
 
-const { storeChecks } = await import('../../src/data/keyspace/store/checks.js');
+const { storeChecks } = await import('../../src/data/keyspace/store/memory-checks.js');
 storeChecks.areOn = true;
 
 /** The CPU time of this process and of its children that have ended; 0 without /proc. */

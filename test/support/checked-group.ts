@@ -1,8 +1,8 @@
 /** A durable group on bare servers whose data and logs can be corrupted, and compared. */
 import type { CheckReport } from '../../src/replication/consistency/protocol.js';
-import { PartedGroup, type Words } from './parted-group.js';
+import { DivergedGroup, type Args } from './diverged-group.js';
 
-export class CheckedGroup extends PartedGroup {
+export class CheckedGroup extends DivergedGroup {
   /** @param meanwhile called when the master has begun to hash */
   verify(meanwhile?: () => void): CheckReport {
     const [master] = this.masters;
@@ -19,7 +19,7 @@ export class CheckedGroup extends PartedGroup {
   }
 
   /** `c` applies these commands before its walk has hashed any key, and the others apply them after their walks. */
-  verifyAround(commands: readonly Words[]): CheckReport {
+  verifyAround(commands: readonly Args[]): CheckReport {
     return this.verify(() => {
       this.pause('c');
       this.until(() => !this.service('a').persistence.snapshots.isFingerprinting);
@@ -36,7 +36,7 @@ export class CheckedGroup extends PartedGroup {
   }
 
   /** Runs commands at one server alone. */
-  diverge(name: string, ...commands: readonly Words[]): void {
+  diverge(name: string, ...commands: readonly Args[]): void {
     this.advance(50);
     this.call(name, 'CONFIG', 'SET', 'replica-read-only', 'no');
     for (const command of commands) {

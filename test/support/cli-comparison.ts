@@ -27,7 +27,7 @@ export interface CliResult {
 export interface CliSurroundings {
   readonly input?: string;
   /** Output in the format for terminals. */
-  readonly isForPerson?: boolean;
+  readonly isHumanReadable?: boolean;
   /**
    * For modes without an end: the program is stopped when its output contains this text, and later output is ignored.
    */
@@ -35,8 +35,8 @@ export interface CliSurroundings {
 }
 
 export function runStock(args: readonly string[], surroundings: CliSurroundings = {}): Promise<CliResult> {
-  const { input = '', isForPerson = false, until } = surroundings;
-  const environment = { ...process.env, ...(isForPerson ? { FAKETTY: '1' } : {}), TERM };
+  const { input = '', isHumanReadable = false, until } = surroundings;
+  const environment = { ...process.env, ...(isHumanReadable ? { FAKETTY: '1' } : {}), TERM };
   const child = spawn('redis-cli', args, { env: environment });
   const result = { output: '', errors: '', status: -1 };
   child.stdout.setEncoding('latin1').on('data', (text: string) => {
@@ -59,8 +59,8 @@ export async function runOurs(
   args: readonly string[],
   surroundings: CliSurroundings = {},
 ): Promise<CliResult> {
-  const { input = '', isForPerson = false, until } = surroundings;
-  const terminal = new ScriptedTerminal(false, isForPerson, input);
+  const { input = '', isHumanReadable = false, until } = surroundings;
+  const terminal = new ScriptedTerminal(false, isHumanReadable, input);
   terminal.stopsAt = until ?? null;
   try {
     const status = await runCli({ ...platform, processes }, terminal, args);

@@ -19,24 +19,24 @@ export interface CliRun {
   readonly input?: string;
   readonly environment?: Readonly<Record<string, string>>;
   /** Whether the standard output is a terminal. */
-  readonly isForPerson?: boolean;
+  readonly isHumanReadable?: boolean;
   /** Whether the standard input and output are terminals. */
   readonly isAtKeyboard?: boolean;
 }
 
-export async function runVedetteCli(words: readonly string[], run: CliRun = {}): Promise<CliResult> {
-  const { isAtKeyboard = false, isForPerson = isAtKeyboard, input = '' } = run;
-  const terminal = new ScriptedTerminal(isAtKeyboard, isForPerson, input);
-  const status = await runOurCli(platformWith({ TERM: 'dumb', ...run.environment }), terminal, words);
+export async function runVedetteCli(args: readonly string[], run: CliRun = {}): Promise<CliResult> {
+  const { isAtKeyboard = false, isHumanReadable = isAtKeyboard, input = '' } = run;
+  const terminal = new ScriptedTerminal(isAtKeyboard, isHumanReadable, input);
+  const status = await runOurCli(platformWith({ TERM: 'dumb', ...run.environment }), terminal, args);
   return { output: terminal.output, errors: terminal.errors, status };
 }
 
 export function runRedisCli(
-  words: readonly string[],
+  args: readonly string[],
   run: CliRun = {},
   oracle: Oracle = 'redis',
 ): Promise<CliResult> {
-  const child = spawn(oracleProgram(oracle, 'cli'), words, {
+  const child = spawn(oracleProgram(oracle, 'cli'), args, {
     env: { ...process.env, TERM: 'dumb', ...run.environment },
   });
   const result = { output: '', errors: '', status: -1 };

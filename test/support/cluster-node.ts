@@ -2,7 +2,7 @@
  * A cluster node for tests of commands: a server without a network and without a bus. The test sets the view of the
  * cluster, and the node records the actions that the commands request.
  */
-import { FailoverHistory } from '../../src/failover/history.js';
+import { FailoverHistory } from '../../src/failover/failover-history.js';
 import type { ClusterActions, LinkReport } from '../../src/cluster/cluster-actions.js';
 import { registerClusterCommands } from '../../src/cluster/register-commands.js';
 import { ClusterView } from '../../src/cluster/view/cluster-view.js';
@@ -20,7 +20,7 @@ export function idOf(name: string): string {
 /** Records each action, and changes the view as far as the commands depend on it. */
 class RecordedActions implements ClusterActions {
   readonly history = new FailoverHistory({ hold: String, abort: String });
-  readonly asked: string[] = [];
+  readonly requestedActions: string[] = [];
   readonly forgotten = new Set<string>();
   readonly links: LinkReport[] = [];
   readonly messageCounts = {
@@ -62,11 +62,11 @@ class RecordedActions implements ClusterActions {
   }
 
   meet(host: string, port: number, busPort: number): void {
-    this.asked.push(`meet ${host} ${port} ${busPort}`);
+    this.requestedActions.push(`meet ${host} ${port} ${busPort}`);
   }
 
   forget(node: KnownNode): void {
-    this.asked.push(`forget ${node.id}`);
+    this.requestedActions.push(`forget ${node.id}`);
     this.forgotten.add(node.id);
     this.view.remove(node);
   }
@@ -80,15 +80,15 @@ class RecordedActions implements ClusterActions {
   }
 
   replicate(master: KnownNode): void {
-    this.asked.push(`replicate ${master.id}`);
+    this.requestedActions.push(`replicate ${master.id}`);
   }
 
   failOver(kind: string, acceptsLoss = false): void {
-    this.asked.push(`fail over: ${kind}${acceptsLoss ? ' accept loss' : ''}`);
+    this.requestedActions.push(`fail over: ${kind}${acceptsLoss ? ' accept loss' : ''}`);
   }
 
   reset(hard: boolean): void {
-    this.asked.push(hard ? 'hard reset' : 'soft reset');
+    this.requestedActions.push(hard ? 'hard reset' : 'soft reset');
   }
 
   assignSlots(slots: readonly Slot[], owner: KnownNode): void {
@@ -112,7 +112,7 @@ class RecordedActions implements ClusterActions {
     this.view.importingFrom.delete(slot);
   }
 
-  announceTaking(): void {}
+  announceSlotAcquisition(): void {}
 
   setSlotOwner(slot: Slot, owner: KnownNode): void {
     this.setStable(slot);
@@ -136,15 +136,15 @@ class RecordedActions implements ClusterActions {
   }
 
   publish(channel: string, message: string, sharded: boolean): void {
-    this.asked.push(`publish ${channel} ${message}${sharded ? ' to the shard' : ''}`);
+    this.requestedActions.push(`publish ${channel} ${message}${sharded ? ' to the shard' : ''}`);
   }
 
   killLinks(direction: string, node: KnownNode): void {
-    this.asked.push(`kill links ${direction} ${node.id}`);
+    this.requestedActions.push(`kill links ${direction} ${node.id}`);
   }
 
   dropMessagesOfType(type: number | null): void {
-    this.asked.push(`drop messages of type ${type}`);
+    this.requestedActions.push(`drop messages of type ${type}`);
   }
 }
 

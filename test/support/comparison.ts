@@ -1,5 +1,5 @@
 /** Observations of invented trials, for tests of the analysis and the reports. */
-import { signOfMessage, stepOf } from '../../src/operations/monitoring/live/signs.js';
+import { eventOfMessage, stepOf } from '../../src/operations/monitoring/live/raw-events.js';
 import type { Observation } from '../../src/apps/vedette/compare/trial/observation.js';
 import type { Operation } from '../../src/apps/vedette/compare/trial/operations.js';
 import {
@@ -39,11 +39,11 @@ export function writesAround(recoveredMs: number): Operation[] {
 }
 
 export function observationOf(mode: Mode, changes: Partial<Observation> = {}): Observation {
-  const at = (ms: number, observer: string, sign: string, detail = '') => {
+  const at = (ms: number, observer: string, eventName: string, detail = '') => {
     const given =
       mode === 'sentinel'
-        ? signOfMessage(sign, detail)
-        : { sign, detail, master: detail === 'node-1' ? OLD : '' };
+        ? eventOfMessage(eventName, detail)
+        : { eventName, detail, master: detail === 'node-1' ? OLD : '' };
     return { ...stepOf(given, observer, 0), atMs: FAULT_MS + ms };
   };
   const sentinelEvents = [

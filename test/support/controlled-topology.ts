@@ -45,19 +45,19 @@ export class ControlledTopology {
     readonly url: string,
     readonly token: string,
     /** What `vedette up` has written to standard error during its start. */
-    readonly notes: string,
+    readonly startupStderr: string,
     readonly stop: () => Promise<unknown>,
   ) {}
 
   static async start(...args: readonly string[]): Promise<ControlledTopology> {
     const child = spawn(VEDETTE, ['up', ...args, '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
     const closed = once(child, 'close');
-    let notes = '';
-    child.stderr.on('data', (bytes: Buffer) => (notes += bytes.toString()));
-    const failed = closed.then(() => Promise.reject(new Error(notes)));
+    let startupStderr = '';
+    child.stderr.on('data', (bytes: Buffer) => (startupStderr += bytes.toString()));
+    const failed = closed.then(() => Promise.reject(new Error(startupStderr)));
     const [line] = (await Promise.race([once(createInterface(child.stdout), 'line'), failed])) as [string];
     const { url, token } = (JSON.parse(line) as { control: { url: string; token: string } }).control;
-    return new ControlledTopology(url, token, notes, () => (child.kill(), closed));
+    return new ControlledTopology(url, token, startupStderr, () => (child.kill(), closed));
   }
 
   /** Without a body the request is a GET. */

@@ -41,7 +41,7 @@ const COPYING = new Set([
 export class Work {
   units = 0;
   /** The most keys with a predictable hash that one Map or Set has got. Each access to such a key walks through all of them. */
-  mostWeakKeys = 0;
+  maxWeakKeys = 0;
   private readonly weakKeys = new WeakMap<object, Set<string>>();
 
   walk<T>(value: T): T {
@@ -58,11 +58,11 @@ export class Work {
     return this.walk(result);
   }
 
-  noteKey(collection: object, key: unknown): void {
+  recordKey(collection: object, key: unknown): void {
     if (typeof key !== 'string' || !hasWeakHash(key)) return;
     const keys = (this.weakKeys.get(collection) ?? new Set<string>()).add(key);
     this.weakKeys.set(collection, keys);
-    this.mostWeakKeys = Math.max(this.mostWeakKeys, keys.size);
+    this.maxWeakKeys = Math.max(this.maxWeakKeys, keys.size);
   }
 }
 
@@ -90,8 +90,8 @@ export function buildCounted<Exports>(entry: string): Exports & { readonly work:
     write: false,
   }).outputFiles[0];
   const source = `exports.load = (work$, require, module) => {
-    class Map extends globalThis.Map { set(key, value) { work$.noteKey(this, key); return super.set(key, value); } }
-    class Set extends globalThis.Set { add(key) { work$.noteKey(this, key); return super.add(key); } }
+    class Map extends globalThis.Map { set(key, value) { work$.recordKey(this, key); return super.set(key, value); } }
+    class Set extends globalThis.Set { add(key) { work$.recordKey(this, key); return super.add(key); } }
     ${withCounters(text)}
     return module.exports;
   };`;

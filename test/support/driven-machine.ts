@@ -1,17 +1,17 @@
 /** The state machine of a durable group without a server. The test is its driver. */
-import type { GroupAnswer } from '../../src/failover/durable/answer.js';
+import type { VoterStatus } from '../../src/failover/durable/voter-status.js';
 import { GroupMachine } from '../../src/failover/durable/group-machine.js';
 import type { GroupRecord } from '../../src/failover/durable/group-record.js';
-import { storedTerm } from '../../src/failover/durable/history.js';
+import { storedTerm } from '../../src/failover/durable/history-position.js';
 import { policiesOf } from '../../src/failover/durable/policies/index.js';
 import type {
-  AskResult,
+  PollResult,
   GroupAction,
   GroupEvent,
   GroupOutput,
   ServerFacts,
-  Start,
-} from '../../src/failover/durable/steps.js';
+  StartupState,
+} from '../../src/failover/durable/machine-types.js';
 import { NO_TERM } from '../../src/failover/durable/term.js';
 import { SeededRandom } from '../../src/base/platform/virtual/index.js';
 import { memberId, recordOf } from './durable-world.js';
@@ -33,7 +33,7 @@ const FACTS: ServerFacts = {
   stop: null,
   localAddress: { host: 'self', port: 6379 },
   log: {
-    keeps: 'nothing',
+    durability: 'nothing',
     isBeingBuilt: false,
     isFailing: false,
     isWritten: true,
@@ -69,7 +69,7 @@ export class DrivenMachine {
     this.facts = { ...FACTS, ...facts };
   }
 
-  start(found: Partial<Start> = {}): GroupOutput {
+  start(found: Partial<StartupState> = {}): GroupOutput {
     return this.send({
       kind: 'started',
       saved: null,
@@ -94,13 +94,13 @@ export class DrivenMachine {
   }
 
   /** Responds to the request that the last output made to one host. */
-  answer(host: string, result: AskResult): GroupOutput {
-    const { poll, address } = this.actions('ask').find((ask) => ask.address.host === host)!;
+  respond(host: string, result: PollResult): GroupOutput {
+    const { poll, address } = this.actions('ask').find((request) => request.address.host === host)!;
     return this.send({ kind: 'answered', poll, address, result });
   }
 }
 
-export function answerOf(number: number, record: GroupRecord | null): GroupAnswer {
+export function responseOf(number: number, record: GroupRecord | null): VoterStatus {
   const promised = record?.term ?? NO_TERM;
   const id = memberId(number);
   return {

@@ -59,7 +59,7 @@ export class DurableWorld {
       isBlockedByDisk: false,
       expectsReplicas: false,
       isIsolated: false,
-      asksToBeReplaced: false,
+      requestsReplacement: false,
       disconnectsClients: false,
       servesAlone: false,
       record: recordOf(replicas, acknowledgements),

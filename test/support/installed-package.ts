@@ -20,7 +20,7 @@ export interface Outcome {
 
 const RUN_LIMIT_MS = 150_000;
 /** A short program can hang at its end while a thread of V8 still optimises code (https://github.com/nodejs/node/issues/54918). */
-export const FLAGS_FOR_A_SURE_END = ['--no-concurrent-recompilation'];
+export const CLEAN_EXIT_FLAGS = ['--no-concurrent-recompilation'];
 
 export class InstalledPackage {
   /** The project that uses the package. */
@@ -71,25 +71,25 @@ export class InstalledPackage {
   }
 
   /** Copies the content of a directory into the project. */
-  copy(folder: string): void {
-    cpSync(folder, this.project, { recursive: true });
+  copy(subdirectory: string): void {
+    cpSync(subdirectory, this.project, { recursive: true });
   }
 
   /** Runs Node in a directory of the project. */
   node(
-    folder: string,
+    subdirectory: string,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
   ): Promise<Outcome> {
     const options = {
-      cwd: join(this.project, folder),
+      cwd: join(this.project, subdirectory),
       env: this.environment(environment),
       timeout: RUN_LIMIT_MS,
     };
     return new Promise((resolve) => {
       const child = execFile(
         process.execPath,
-        [...FLAGS_FOR_A_SURE_END, ...args],
+        [...CLEAN_EXIT_FLAGS, ...args],
         options,
         (_error, stdout, stderr) =>
           resolve({ status: child.killed ? null : child.exitCode, output: stdout + stderr }),

@@ -31,25 +31,26 @@ export class Ledgers {
   }
 
   /** Returns the number of changes in the response. */
-  fetch(asker: number, asked: number): number {
-    const [{ exchange }, name] = [this.members[asker], NAMES[asked]];
-    const answer = this.members[asked].exchange.answer(exchange.request(name), NAMES[asker], {
+  fetch(requester: number, responder: number): number {
+    const [{ exchange }, name] = [this.members[requester], NAMES[responder]];
+    const response = this.members[responder].exchange.respond(exchange.request(name), NAMES[requester], {
       name,
     } as Report);
-    exchange.take(answer);
-    return answer.ledger?.changes.list.length ?? 0;
+    exchange.handleResponse(response);
+    return response.ledger?.changes.list.length ?? 0;
   }
 
   /** These members fetch each other's changes, and save. */
   settle(indexes = [0, 1, 2]): void {
     for (let round = 0; round < 3; round++)
-      for (const asker of indexes) for (const asked of indexes) if (asker !== asked) this.fetch(asker, asked);
+      for (const requester of indexes)
+        for (const responder of indexes) if (requester !== responder) this.fetch(requester, responder);
     this.world.advance(200);
   }
 
   /** @param value undefined deletes the user */
   set(index: number, user: string, value?: string): void {
-    this.members[index].files.takeCommands(null, [[`user ${user}`, value === undefined ? [] : [value]]]);
+    this.members[index].files.recordCommands(null, [[`user ${user}`, value === undefined ? [] : [value]]]);
   }
 
   users(index: number): Record<string, string> {
@@ -98,7 +99,7 @@ export const ledgersConverge = fc.property(
       if (kind === 'copy') copy = group.disk(2).text(LEDGER_PATH) ?? '';
       if (kind === 'restore') group.powerCycle(2, copy);
       if (kind === 'forget')
-        ledger.forget(Math.floor(platform.clock.nowMs()), (subject) => subject === `user ${user}`);
+        ledger.purgeTombstones(Math.floor(platform.clock.nowMs()), (subject) => subject === `user ${user}`);
       if (kind === 'new disk') group.powerCycle(at, '');
       if (kind === 'fetch' || kind === 'power') {
         group.fetch(at, 2);
@@ -148,7 +149,7 @@ export const configFollowsModel = fc.property(
     const subject = isUser ? 'user app' : 'setting timeout';
     const view = { list: LIST, others: [] };
     const fileWith = (line: Line): Assignment[] => (line === undefined ? [] : [[subject, [line]]]);
-    for (const [at, line] of files.entries()) group.members[at].files.takeFile(view, fileWith(line), []);
+    for (const [at, line] of files.entries()) group.members[at].files.recordFile(view, fileWith(line), []);
     group.settle();
     for (const [[kind, first, line], offset, losesDisk] of steps) {
       for (const at of kind === 'rollout' ? [0, 1, 2] : [first]) {
@@ -159,19 +160,19 @@ export const configFollowsModel = fc.property(
         group.settle(running);
         const member = group.members[at];
         if (restarts) {
-          member.files.takeFile(view, fileWith(line), []);
+          member.files.recordFile(view, fileWith(line), []);
           model.restart(at, line);
         } else if (kind === 'revert') {
           member.ledger.record([{ subject, words: null, overrides: [] }]);
           model.revert();
         } else if (isUser || line !== undefined) {
-          member.files.takeCommands(view, [[subject, line === undefined ? [] : [line]]]);
+          member.files.recordCommands(view, [[subject, line === undefined ? [] : [line]]]);
           model.command(line);
         }
-        member.files.deleteUsersOfLostLines(view);
+        member.files.deleteUsersOfRemovedLines(view);
         group.settle(running);
-        const words = member.ledger.changes.get(subject)?.words;
-        expect(files.map((own) => (words ? words[0] : own))).toEqual(model.values());
+        const args = member.ledger.changes.get(subject)?.words;
+        expect(files.map((local) => (args ? args[0] : local))).toEqual(model.values());
       }
     }
   },

@@ -116,7 +116,7 @@ export function keepWriting(servers: readonly Member[]): () => Promise<number> {
         const [first] = await Promise.allSettled([server.call(...lines[0])]);
         const others =
           first.status === 'fulfilled'
-            ? await Promise.allSettled(lines.map((words) => server.call(...words)))
+            ? await Promise.allSettled(lines.map((args) => server.call(...args)))
             : [];
         count += others.filter(({ status }) => status === 'fulfilled').length;
       }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { MINIO } from '../../scripts/oracles.mjs';
-import { openPlace } from '../../src/operations/backup/place.js';
+import { openLocation } from '../../src/operations/backup/backup-location.js';
 import { createNodePlatform } from '../../src/base/platform/node/index.js';
 import { withStorage } from '../../src/base/platform/node/storage/index.js';
 import type { Platform } from '../../src/base/platform/platform.js';
@@ -50,7 +50,7 @@ export class Minio {
     };
   }
 
-  /** A platform with these variables, for `openPlace`. */
+  /** A platform with these variables, for `openLocation`. */
   platform(changes: Record<string, string> = {}): Platform {
     const platform = createNodePlatform();
     const environment = { value: { ...this.environment, ...changes } };
@@ -75,8 +75,8 @@ export class Minio {
       env: { ...settings, HOME: directory, PATH: process.env.PATH },
       stdio: 'ignore',
     });
-    const place = await openPlace(withStorage(this.platform()), `s3://${BUCKET}`);
-    await vi.waitFor(() => place.list('any/'), { timeout: 60_000, interval: 100 });
+    const location = await openLocation(withStorage(this.platform()), `s3://${BUCKET}`);
+    await vi.waitFor(() => location.list('any/'), { timeout: 60_000, interval: 100 });
   }
 
   async kill(): Promise<void> {

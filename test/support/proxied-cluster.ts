@@ -8,7 +8,7 @@ import type { ProxySettings } from '../../src/proxy/settings.js';
 import { keySlot } from '../../src/base/resp/key-slot.js';
 import { GateRank } from '../../src/engine/server/dispatch/gates.js';
 import { ALL_STEPS, ownerOf, SlotOperator } from '../simulator/run/slot-move.js';
-import { moveWholeSlots } from '../simulator/run/whole-slot-move.js';
+import { moveSlotsAtomically } from '../simulator/run/atomic-slot-move.js';
 import type { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { ClusterWorld, PORT } from './cluster-world.js';
 import { encodeRequest, ErrorReply, parseReply, type TestReply } from './resp.js';
@@ -23,7 +23,7 @@ export const SERVED = [
 ];
 
 /** A command as space-separated text, or as an array of arguments. */
-export type Words = string | readonly string[];
+export type Args = string | readonly string[];
 
 export class VirtualClient {
   readonly received: TestReply[] = [];
@@ -51,10 +51,8 @@ export class VirtualClient {
     world.until(() => isConnected);
   }
 
-  send(...commands: Words[]): void {
-    const encoded = commands.map((words) =>
-      encodeRequest(typeof words === 'string' ? words.split(' ') : words),
-    );
+  send(...commands: Args[]): void {
+    const encoded = commands.map((args) => encodeRequest(typeof args === 'string' ? args.split(' ') : args));
     this.connection.write(Buffer.concat(encoded));
   }
 
@@ -64,17 +62,17 @@ export class VirtualClient {
     return this.received.splice(0, count);
   }
 
-  pipeline(...commands: Words[]): TestReply[] {
+  pipeline(...commands: Args[]): TestReply[] {
     this.send(...commands);
     return this.take(commands.length);
   }
 
-  call(command: Words): TestReply {
+  call(command: Args): TestReply {
     return this.pipeline(command)[0];
   }
 
   /** As {@link pipeline}. An error is shown by its code. */
-  codes(...commands: Words[]): TestReply[] {
+  codes(...commands: Args[]): TestReply[] {
     return this.pipeline(...commands).map((reply) =>
       reply instanceof ErrorReply ? reply.text.split(' ')[0] : reply,
     );
@@ -169,8 +167,8 @@ export class ProxiedCluster {
   }
 
   /** Begins an atomic migration of a key's slot. */
-  moveWhole(key: string, target: string): void {
-    moveWholeSlots(this.world, { slot: keySlot(key), count: 1, target });
+  moveAtomically(key: string, target: string): void {
+    moveSlotsAtomically(this.world, { slot: keySlot(key), count: 1, target });
   }
 
   /** Begins to move the slot of a key, one key at a time. @param steps 2 only opens the slot */

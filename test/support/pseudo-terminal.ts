@@ -17,11 +17,11 @@ export class PseudoTerminal {
 
   /** @param command the program and its arguments, without quotes in them */
   constructor(command: readonly string[], environment: NodeJS.ProcessEnv) {
-    const words = command.map((word) => `'${word}'`).join(' ');
+    const args = command.map((word) => `'${word}'`).join(' ');
     this.child = spawn(
       'script',
       // With -e, `script` exits with the program's status.
-      ['-q', '-f', '-e', '-E', 'always', '-c', `stty rows 1000 cols ${COLUMNS}; exec ${words}`, '/dev/null'],
+      ['-q', '-f', '-e', '-E', 'always', '-c', `stty rows 1000 cols ${COLUMNS}; exec ${args}`, '/dev/null'],
       {
         env: { ...process.env, NO_COLOR: '', ...environment, TERM: 'xterm', SHELL: '/bin/sh' },
         stdio: 'pipe',
@@ -30,13 +30,13 @@ export class PseudoTerminal {
     this.child.stdin!.on('error', () => undefined);
     this.child.stdout!.setEncoding('latin1').on('data', (text: string) => {
       this.screen.write(text);
-      this.tellWatchers();
+      this.notifyWatchers();
     });
     this.exited = new Promise((resolve) => {
       this.child.once('close', (status) => {
         this.hasEnded = true;
         resolve(status ?? -1);
-        this.tellWatchers();
+        this.notifyWatchers();
       });
     });
   }
@@ -82,7 +82,7 @@ export class PseudoTerminal {
     });
   }
 
-  private tellWatchers(): void {
+  private notifyWatchers(): void {
     for (const watch of [...this.watchers]) watch();
   }
 }

@@ -29,8 +29,8 @@ export class RawClient {
 
   /** Sends commands in one write. */
   send(...commands: readonly Command[]): void {
-    const words = commands.map((command) => (typeof command === 'string' ? command.split(' ') : command));
-    this.socket.write(Buffer.concat(words.map(encodeRequest)));
+    const args = commands.map((command) => (typeof command === 'string' ? command.split(' ') : command));
+    this.socket.write(Buffer.concat(args.map(encodeRequest)));
   }
 
   /** The next reply, or {@link CLOSED}. */
@@ -45,8 +45,8 @@ export class RawClient {
   }
 
   /** Runs one command, which is given as one value or argument by argument. */
-  call(...words: readonly Word[] | readonly [Command]): Promise<TestReply> {
-    this.send(words.length === 1 && typeof words[0] !== 'number' ? words[0] : words.flat());
+  call(...args: readonly Word[] | readonly [Command]): Promise<TestReply> {
+    this.send(args.length === 1 && typeof args[0] !== 'number' ? args[0] : args.flat());
     return this.next();
   }
 

@@ -14,7 +14,7 @@ export class ScriptedMaster {
   constructor(
     world: ReplicationWorld,
     /** The reply to PSYNC, by the number of the connection. */
-    private readonly answer: (attempt: number) => Buffer | string,
+    private readonly psyncReply: (attempt: number) => Buffer | string,
     name = 'scripted',
   ) {
     const process = world.world.createProcess(name);
@@ -50,7 +50,7 @@ export class ScriptedMaster {
           const at = input.indexOf(word);
           if (at === -1) continue;
           input = input.slice(at + word.length);
-          const text = reply ?? this.answer(this.connections);
+          const text = reply ?? this.psyncReply(this.connections);
           connection.write(typeof text === 'string' ? Buffer.from(text, 'latin1') : text);
         }
       },

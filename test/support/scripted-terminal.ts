@@ -52,7 +52,7 @@ export class ScriptedTerminal implements Terminal {
   }
 
   /** True while the program reads keys. */
-  get takesKeys(): boolean {
+  get isReadingKeys(): boolean {
     return this.keyListener !== null;
   }
 

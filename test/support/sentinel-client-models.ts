@@ -46,7 +46,7 @@ export class ModelClient {
     return new ClientConnection(this.process, { address: { host, port }, password: this.password });
   }
 
-  private askSentinel(then: () => void, index = 0): void {
+  private querySentinel(then: () => void, index = 0): void {
     const connection = this.open(this.sentinels[index % this.sentinels.length], 26379);
     let next = index + 1;
     if (this.library === 'Lettuce')
@@ -56,7 +56,7 @@ export class ModelClient {
     connection.ask(['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'], (_error, reply) => {
       connection.close();
       if (!Array.isArray(reply))
-        return void this.process.timers.after(RETRY_MS, () => this.askSentinel(then, next));
+        return void this.process.timers.after(RETRY_MS, () => this.querySentinel(then, next));
       this.switchTo(String(reply[0]), Number(reply[1]));
       then();
     });
@@ -70,7 +70,7 @@ export class ModelClient {
 
   private subscribe(sentinel: string): void {
     const connection = this.open(sentinel, 26379);
-    connection.on('ready', () => this.askSentinel(() => connection.subscribe(['+switch-master'])));
+    connection.on('ready', () => this.querySentinel(() => connection.subscribe(['+switch-master'])));
     connection.on('message', (reply) => {
       if (!Array.isArray(reply) || reply[0] !== 'message') return;
       const [host, port] = String(reply[2]).split(' ').slice(3);
@@ -90,7 +90,7 @@ export class ModelClient {
       });
     };
     if (LIBRARIES[this.library].cachesAddress && this.master !== null) dial();
-    else this.askSentinel(dial);
+    else this.querySentinel(dial);
   }
 
   private write(): void {

@@ -35,25 +35,25 @@ export function connect(
   world: ServedWorld,
   host: string,
   port = 6379,
-  patienceMs?: number,
+  timeoutMs?: number,
 ): ((...args: string[]) => Reply) & { close(): void } {
   const process = world.virtualWorld.createProcess(`client-${++clientCount}`);
   const connection = new ClientConnection(process, {
     address: { host: world.virtualWorld.host(host).address, port },
   });
-  const ask = (...args: string[]): Reply => {
+  const request = (...args: string[]): Reply => {
     let outcome: Reply | undefined;
     connection.ask(args, (error, reply) => (outcome = error?.message ?? reply));
-    const isAnswered = (): boolean => outcome !== undefined;
-    if (patienceMs === undefined) world.until(isAnswered, LIMIT_MS);
-    else if (!world.holdsWithin(isAnswered, patienceMs)) return NO_REPLY;
+    const hasReply = (): boolean => outcome !== undefined;
+    if (timeoutMs === undefined) world.until(hasReply, LIMIT_MS);
+    else if (!world.holdsWithin(hasReply, timeoutMs)) return NO_REPLY;
     return outcome instanceof ReplyError ? outcome.code : (outcome ?? null);
   };
-  return Object.assign(ask, { close: () => connection.close() });
+  return Object.assign(request, { close: () => connection.close() });
 }
 
 export function call(world: ServedWorld, host: string, ...args: string[]): Reply {
-  const ask = connect(world, host);
-  ask('AUTH', PASSWORD);
-  return ask(...args);
+  const request = connect(world, host);
+  request('AUTH', PASSWORD);
+  return request(...args);
 }

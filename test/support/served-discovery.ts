@@ -55,7 +55,7 @@ export function addExternalReplica(world: ServedWorld, host: string, ...directiv
     'replica-priority 0',
     ...directives,
   ];
-  world.parts.add({ name: host, host, kind: 'server', port: 6379, lines, logLevel: 'nothing' });
+  world.components.add({ name: host, host, kind: 'server', port: 6379, lines, logLevel: 'nothing' });
 }
 
 export function untilFollowing(
@@ -65,7 +65,7 @@ export function untilFollowing(
   limitMs = LIMIT_MS,
 ): void {
   world.until(() => {
-    const link = world.parts.member(replica).dataService?.replication.role?.link;
+    const link = world.components.member(replica).dataService?.replication.role?.link;
     return link?.host === master && link.isUp;
   }, limitMs);
 }

@@ -5,7 +5,7 @@ import { SimulatedWorld } from '../simulator/world/simulated-world.js';
 import { MemoryConnection } from './replication-world.js';
 import { encodeRequest, parseReply, type TestReply } from './resp.js';
 
-type Words = readonly (string | number)[];
+type Args = readonly (string | number)[];
 
 export class SessionWorld extends SimulatedWorld {
   /** Starts a server. With a master, it waits until the server follows it. */
@@ -75,14 +75,14 @@ export class ProxyConnection extends MemoryConnection {
   }
 
   /** Sends commands in one piece, and returns the replies that arrive soon. */
-  send(...commands: Words[]): TestReply[] {
-    this.handler.onData(Buffer.concat(commands.map((words) => encodeRequest(words))));
+  send(...commands: Args[]): TestReply[] {
+    this.handler.onData(Buffer.concat(commands.map((args) => encodeRequest(args))));
     this.world.advance(10);
     return this.replies();
   }
 
-  call(...words: Words): TestReply {
-    return this.send(words)[0];
+  call(...args: Args): TestReply {
+    return this.send(args)[0];
   }
 
   override write(bytes: Buffer): void {

@@ -30,7 +30,7 @@ export function changeLayout(
   shardCount?: number,
   hosts?: readonly string[],
 ): string | null {
-  return world.order(
+  return world.adminCommand(
     host,
     'change-layout',
     JSON.stringify({ shardCount, machines: hosts?.map((each) => parseMemberName(each)) }),
@@ -38,10 +38,10 @@ export function changeLayout(
 }
 
 export function callShard(world: ServedWorld, host: string, shard: number, ...args: string[]): Reply {
-  const ask = connect(world, host, shardPorts(parseMemberName(host), shard)[0]);
-  ask('AUTH', PASSWORD);
-  const reply = ask(...args);
-  ask.close();
+  const request = connect(world, host, shardPorts(parseMemberName(host), shard)[0]);
+  request('AUTH', PASSWORD);
+  const reply = request(...args);
+  request.close();
   return reply;
 }
 

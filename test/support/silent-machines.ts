@@ -1,6 +1,6 @@
 /** Members without `--down-after` in virtual time, and clients that measure their pauses. */
 import { ClientConnection } from '../../src/client/connection.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/times.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../src/member/timeouts.js';
 import { PASSWORD, type ServedWorld } from '../simulator/serve/served-world.js';
 
 export const DEFAULT_TIMES = { downAfterMs: DEFAULT_DOWN_AFTER_MS, watchesMachines: true };
@@ -9,8 +9,8 @@ export const DEFAULT_TIMES = { downAfterMs: DEFAULT_DOWN_AFTER_MS, watchesMachin
 export class Counter {
   problem: unknown = null;
   private count = 0;
-  private longestMs = 0;
-  private askedAtMs = 0;
+  private maxPauseMs = 0;
+  private requestedAtMs = 0;
 
   constructor(
     private readonly world: ServedWorld,
@@ -22,9 +22,9 @@ export class Counter {
     const address = { host: world.virtualWorld.host(host).address, port };
     const connection = new ClientConnection(process, { address, password: PASSWORD });
     const increment = (): void => {
-      this.askedAtMs = world.nowMs;
+      this.requestedAtMs = world.nowMs;
       connection.ask(['INCR', `{b}${host}`], (error, reply) => {
-        this.longestMs = this.longestWaitMs;
+        this.maxPauseMs = this.maxLatencyMs;
         if (reply === ++this.count) process.timers.after(thinkMs, increment);
         else this.problem = error ?? reply;
       });
@@ -32,8 +32,8 @@ export class Counter {
     increment();
   }
 
-  get longestWaitMs(): number {
-    return Math.max(this.longestMs, this.world.nowMs - this.askedAtMs);
+  get maxLatencyMs(): number {
+    return Math.max(this.maxPauseMs, this.world.nowMs - this.requestedAtMs);
   }
 }
 

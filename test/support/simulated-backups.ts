@@ -1,9 +1,9 @@
 /** Runs the code of backups on a virtual machine of a simulated world. */
 import { setImmediate } from 'node:timers/promises';
-import { Follower, followerSettings, Notes } from '../../src/operations/backup/following/index.js';
+import { Follower, followerSettings, FollowerReporter } from '../../src/operations/backup/following/index.js';
 import type { FollowerSettings } from '../../src/operations/backup/following/context.js';
 import { openArchive } from '../../src/operations/backup/format/catalog.js';
-import { joined, type Place } from '../../src/operations/backup/place.js';
+import { joined, type BackupLocation } from '../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../src/operations/backup/restoring/archive-source.js';
 import { walk } from '../../src/operations/backup/restoring/dataset.js';
 import type { RestoreObserver, RestoreRequest } from '../../src/operations/backup/restoring/request.js';
@@ -29,7 +29,7 @@ export class SimulatedBackups {
 
   constructor(
     private readonly world: VirtualWorld,
-    readonly place: Place,
+    readonly location: BackupLocation,
     /** For the servers and sentinels of the source. */
     private readonly credentials: Source['serverCredentials'] = {},
   ) {
@@ -46,7 +46,7 @@ export class SimulatedBackups {
   }
 
   /** A cipher works in other threads, so virtual time stands still meanwhile. */
-  timeless(cipher: Cipher): Cipher {
+  withFrozenTime(cipher: Cipher): Cipher {
     const run = (chunks: Buffer[]): Promise<Buffer> => {
       this.runningCiphers++;
       return joined(cipher.apply(chunks)).finally(() => this.runningCiphers--);
@@ -75,11 +75,11 @@ export class SimulatedBackups {
 
   backUp(source: Named, keepMs: number | null = null, machineName = 'one', takesOver?: boolean) {
     const listener = { onProgress: () => undefined, onWarning: (text: string) => this.warnings.push(text) };
-    const { machine, place } = this;
+    const { machine, location } = this;
     return this.finish(
       this.withMasters(source, (masters) =>
         takeBackup(
-          { machine, masters: Object.assign(masters, { machineName }), place, takesOver },
+          { machine, masters: Object.assign(masters, { machineName }), location, takesOver },
           keepMs,
           listener,
           new AbortController().signal,
@@ -89,17 +89,19 @@ export class SimulatedBackups {
   }
 
   follow(source: Named, settings: Partial<FollowerSettings> = {}, machineName = '') {
-    const { machine, place } = this;
+    const { machine, location } = this;
     const ending = new AbortController();
-    const notes = new Notes((event) => event.event === 'problem' && this.warnings.push(event.text));
+    const notes = new FollowerReporter(
+      (event) => event.event === 'problem' && this.warnings.push(event.text),
+    );
     const running = this.withMasters(source, async (masters) => {
-      const { archive } = await openArchive(machine, place, masters.description);
+      const { archive } = await openArchive(machine, location, masters.description);
       return await new Follower({
         ...followerSettings(128),
         ...settings,
         machine,
         masters: Object.assign(masters, { machineName }),
-        place,
+        location,
         archive,
         notes,
       }).run(ending.signal);
@@ -122,7 +124,7 @@ export class SimulatedBackups {
     onSent = (): void => undefined,
   ) {
     const onWarning = (text: string) => void this.warnings.push(text);
-    const source = archiveSource(this.machine, this.place, onWarning, true);
+    const source = archiveSource(this.machine, this.location, onWarning, true);
     const logins = target.login && { serverCredentials: target.login, sentinelCredentials: target.login };
     const servers = {
       ...target,
@@ -149,7 +151,7 @@ export class SimulatedBackups {
       input.append(bytes.subarray(valueStart, end));
       if (type === ValueTypeCode.String) strings[keyText] = (strings[keyText] ?? '') + input.string();
     };
-    const source = archiveSource(this.machine, this.place, (text) => this.warnings.push(text));
+    const source = archiveSource(this.machine, this.location, (text) => this.warnings.push(text));
     await this.finish(
       source.open(atMs).then((dataset) => walk(dataset, { pattern: null, nowMs: 0 }, { onEntry })),
     );

@@ -9,7 +9,7 @@ import { ServerConfig } from '../../src/base/config/server-config.js';
 import type { Logger } from '../../src/base/log/logger.js';
 import type { Connection, ConnectionHandler } from '../../src/base/platform/platform.js';
 import { VirtualWorld, type MemoryFigures } from '../../src/base/platform/virtual/index.js';
-import { splitWords } from '../../src/base/resp/ascii.js';
+import { splitArgs } from '../../src/base/resp/ascii.js';
 import type { Client } from '../../src/engine/server/clients/client.js';
 import { Server } from '../../src/engine/server/server.js';
 import { encodeRequest, parseReply, showCommand, type TestReply } from './resp.js';
@@ -38,7 +38,7 @@ export class TestServer implements ServerUnderTest {
     this.memoryFigures = platform.memoryFigures;
     const config = new ServerConfig(platform.processes);
     for (const [name, value] of Object.entries(directives)) {
-      const problem = config.configure(name, splitWords(value) ?? []);
+      const problem = config.configure(name, splitArgs(value) ?? []);
       if (problem !== null) throw new Error(`${name}: ${problem}`);
     }
     const write = (line: string): number => this.logLines.push(line);
@@ -165,8 +165,8 @@ export class TestClient {
     this.send(...args);
     const replies = this.replies();
     if (replies.length !== 1) {
-      const trouble = this.owner.logLines.filter((line) => line.includes('Error')).join('\n');
-      throw new Error(`${args.join(' ')}: ${replies.length} replies\n${trouble}`);
+      const error = this.owner.logLines.filter((line) => line.includes('Error')).join('\n');
+      throw new Error(`${args.join(' ')}: ${replies.length} replies\n${error}`);
     }
     return replies[0];
   }

@@ -6,7 +6,7 @@ import { MEMBERS_PATH, PASSWORD } from '../simulator/serve/served-world.js';
 import { VirtualClient } from '../support/proxied-cluster.js';
 import { connect, THREE } from '../support/served-calls.js';
 import { DEFAULT_TIMES } from '../support/silent-machines.js';
-import { meetMember, startStranger } from '../support/stranger-node.js';
+import { meetMember, startUnauthenticatedNode } from '../support/unauthenticated-node.js';
 import { MixedGroup } from './mixed-group.js';
 
 const SERVER_PORT = 16379;
@@ -30,7 +30,7 @@ function untilVotersAreDeclared(group: MixedGroup): void {
 
 function electingHosts(group: MixedGroup): string[] {
   return group.hosts.filter(
-    (host) => group.worldOf(host).serverOf(host)?.cluster?.view.electsInShard === true,
+    (host) => group.worldOf(host).serverOf(host)?.cluster?.view.usesShardElections === true,
   );
 }
 
@@ -96,9 +96,9 @@ test('a successor of the last release gives an upgraded proxy the replies of an 
   for (const host of 'bca') group.restart(host);
   const { master } = group;
   for (const host of group.hosts) if (host !== master) group.restart(host, group.released);
-  current.startFront('sidecar', THREE);
+  current.startSidecarProxy('sidecar', THREE);
   current.advance(1000);
-  const client = new VirtualClient(current.parts, 'application', { host: 'sidecar', port: 6379 });
+  const client = new VirtualClient(current.components, 'application', { host: 'sidecar', port: 6379 });
   expect(client.pipeline(['AUTH', PASSWORD], 'INCR n')).toEqual(['OK', 1]);
   current.virtualWorld.network.partitionOneWay([master], ['sidecar']);
   client.send('INCR n', 'PING', 'SET n 0 NX', 'INCRBY n 10');
@@ -238,7 +238,9 @@ test('a cluster changes its shards only when all members are upgraded', () => {
   const options = { members: twelve, isCluster: true, hasMembersFile: true };
   for (const host of 'jkl') current.start(host, options);
   for (const host of members) current.virtualWorld.host(host).disk.put(MEMBERS_PATH, twelve.join());
-  group.until(() => current.notesOf('a').join().includes('before all members are upgraded, and i:6379 runs'));
+  group.until(() =>
+    current.conditionsOf('a').join().includes('before all members are upgraded, and i:6379 runs'),
+  );
   current.advance(3000);
   expect(members.map((host) => layoutAt(host).version)).toEqual(members.map(() => 1));
 
@@ -265,12 +267,14 @@ test('the upgrade of the last member closes the cluster bus, also to a node that
   const group = new MixedGroup({ ...THREE, shardCount: 2 });
   const { current } = group;
   const views = () => group.hosts.map((host) => group.worldOf(host).serverOf(host, 1)!.cluster!.view);
-  const early = startStranger(current, 'early');
+  const early = startUnauthenticatedNode(current, 'early');
   meetMember(current, early, 'a', true);
   group.until(() => views().every(({ nodeCount }) => nodeCount === 7));
   for (const host of 'abc') group.restart(host);
-  group.until(() => views().every(({ nodeCount, electsInShard }) => nodeCount === 6 && electsInShard));
-  const late = startStranger(current, 'late');
+  group.until(() =>
+    views().every(({ nodeCount, usesShardElections }) => nodeCount === 6 && usesShardElections),
+  );
+  const late = startUnauthenticatedNode(current, 'late');
   for (const host of 'abc') meetMember(current, late, host, true);
   current.advance(3000);
   expect(late('CLUSTER', 'INFO')).toContain('cluster_stats_messages_received:0');
@@ -282,7 +286,7 @@ test('the servers of a sharded group refuse no link of each other during the upg
   for (const host of 'abc') group.restart(host);
   group.expectAllWrites();
   const lines = group.hosts.flatMap((host) => group.current.machine(host).process.output);
-  const servers = group.current.parts.members.flatMap(({ process }) => process?.output ?? []);
+  const servers = group.current.components.members.flatMap(({ process }) => process?.output ?? []);
   expect([...lines, ...servers].filter((line) => line.includes('Refused a link'))).toEqual([]);
 });
 

@@ -29,11 +29,11 @@ export class MixedGroup {
     const { virtualWorld } = current;
     const listeners = [current, released].map((world) => world.virtualWorld.onExit!);
     virtualWorld.onExit = (process, code) => listeners.forEach((listener) => listener(process, code));
-    for (const user of [released, released.parts]) Object.assign(user, { virtualWorld });
+    for (const user of [released, released.components]) Object.assign(user, { virtualWorld });
     this.hosts = [...options.members, ...(options.witnesses ?? [])];
     for (const host of this.hosts) this.start(host, released);
     this.untilReady();
-    released.startFront(FRONT, options);
+    released.startSidecarProxy(FRONT, options);
     this.writer = new ServedClient(current, 'numbers', () => [FRONT]);
     this.untilWritten();
   }

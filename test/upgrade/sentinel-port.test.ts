@@ -123,11 +123,11 @@ const FAULTS: Record<string, (world: ServedWorld) => void> = {
   'a shutdown of the master': (world) => world.terminate('a'),
   'SENTINEL FAILOVER': (world) => void sentinelCall(world, 'b', 'FAILOVER mymaster'),
   'a failover while an external replica is down': (world) => {
-    world.parts.kill('x');
+    world.components.kill('x');
     world.advance(3000);
     world.kill('a');
     world.advance(3000);
-    world.parts.restart('x');
+    world.components.restart('x');
     world.advance(12_000);
   },
 };

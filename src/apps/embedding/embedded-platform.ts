@@ -7,7 +7,7 @@
  */
 import type { FailoverEvent } from '../../failover/events.js';
 import { launch } from '../../instance/launch/launch.js';
-import type { Compose, ServiceParts, Service } from '../../instance/launch/service.js';
+import type { Compose, ServiceDependencies, Service } from '../../instance/launch/service.js';
 import {
   createMemoryDisk,
   EmbeddedLinks,
@@ -78,10 +78,10 @@ export class EmbeddedPlatform implements Platform {
     options: ChildOptions,
     onExit: (error: Error | null, exit: ChildExit) => void,
   ): ChildProcess | null {
-    const programName = lastPart(program);
+    const programName = baseName(program);
     if (programName !== 'vedette-server' && programName !== 'vedette-sentinel') return null;
     const directory = options.workingDirectory ?? this.base.processes.workingDirectory;
-    const name = lastPart(directory);
+    const name = baseName(directory);
     const process = new EmbeddedProcess(this.base, {
       name,
       links: this.links,
@@ -115,7 +115,7 @@ export class EmbeddedPlatform implements Platform {
   /** Wraps a compose function, to report the failover events of the composed service. */
   private observed<Composed extends Service>(
     name: string,
-    compose: (parts: ServiceParts) => Composed,
+    compose: (parts: ServiceDependencies) => Composed,
     eventsOf: (service: Composed) => FailoverEvents | undefined,
   ): Compose {
     return (ingredients) => {
@@ -145,6 +145,6 @@ function hostOf(programName: string, args: readonly string[]): HostProcess {
   };
 }
 
-function lastPart(path: string): string {
+function baseName(path: string): string {
   return path.split(/[/\\]/).at(-1) ?? path;
 }

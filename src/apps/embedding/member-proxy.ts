@@ -2,7 +2,7 @@
 import type { Password } from '../../client/credentials.js';
 import { ProxyError } from '../../proxy/errors.js';
 import { DEFAULTS, type ProxySettings } from '../../proxy/settings.js';
-import { Front } from '../../member/front.js';
+import { SidecarProxy } from '../../member/sidecar-proxy.js';
 import { ServeError } from '../../member/model/errors.js';
 import { checkedList, parseMemberName, type MemberList } from '../../member/model/member-list.js';
 import type { ProxyMachine } from '../../member/model/settings.js';
@@ -46,7 +46,7 @@ export async function startMemberProxy(
   };
   let onEnd: (error: ServeError | null) => void = () => undefined;
   const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
-  const front = new Front(machine, access, parseMemberName('localhost'), (error) => {
+  const front = new SidecarProxy(machine, access, parseMemberName('localhost'), (error) => {
     if (error !== null) machine.logOf('proxy').warning(error.message);
     onEnd(error);
   });

@@ -1,5 +1,5 @@
 /** The options for starting servers, sentinel topologies and clusters, and their validation. */
-import { milliseconds, port, text, wholeNumber, yesOrNo, type OptionReaders } from '../../client/options.js';
+import { milliseconds, port, text, integer, booleanValue, type OptionReaders } from '../../client/options.js';
 
 /** Options of all start functions. */
 export interface CommonOptions {
@@ -101,11 +101,11 @@ const configurationLines = {
 };
 
 const COMMON_OPTIONS: OptionReaders<CommonOptions> = {
-  processes: yesOrNo,
+  processes: booleanValue,
   password: text,
-  tls: yesOrNo,
+  tls: booleanValue,
   dir: text,
-  guards: yesOrNo,
+  guards: booleanValue,
   directives: configurationLines,
   log: {
     expected: 'true, false or a function',
@@ -118,29 +118,29 @@ const COMMON_OPTIONS: OptionReaders<CommonOptions> = {
 export const SERVER_OPTIONS: OptionReaders<ServerOptions> = { port, ...COMMON_OPTIONS };
 
 export const SENTINEL_TOPOLOGY_OPTIONS: OptionReaders<SentinelTopologyOptions> = {
-  replicas: wholeNumber(0),
-  sentinels: wholeNumber(0),
+  replicas: integer(0),
+  sentinels: integer(0),
   masterName: {
     expected: 'a name without spaces',
     read: (given) => (typeof given === 'string' && /^\S+$/.test(given) ? given : undefined),
   },
-  quorum: wholeNumber(1),
-  downAfterMs: wholeNumber(1),
-  failoverTimeoutMs: wholeNumber(1),
-  parallelSyncs: wholeNumber(0),
+  quorum: integer(1),
+  downAfterMs: integer(1),
+  failoverTimeoutMs: integer(1),
+  parallelSyncs: integer(0),
   sentinelDirectives: configurationLines,
-  proxy: yesOrNo,
-  fast: yesOrNo,
-  durable: yesOrNo,
+  proxy: booleanValue,
+  fast: booleanValue,
+  durable: booleanValue,
   ...COMMON_OPTIONS,
 };
 
 export const CLUSTER_OPTIONS: OptionReaders<ClusterOptions> = {
-  masters: wholeNumber(1),
-  replicas: wholeNumber(0),
-  nodeTimeoutMs: wholeNumber(1),
-  proxy: yesOrNo,
-  fast: yesOrNo,
-  durable: yesOrNo,
+  masters: integer(1),
+  replicas: integer(0),
+  nodeTimeoutMs: integer(1),
+  proxy: booleanValue,
+  fast: booleanValue,
+  durable: booleanValue,
   ...COMMON_OPTIONS,
 };

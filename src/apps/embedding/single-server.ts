@@ -24,20 +24,20 @@ export class SingleServer extends Topology {
   constructor(platform: Platform, options: SingleServerOptions, port: number) {
     super(platform, options);
     const { password } = options;
-    const place = this.placeOf('server-1', port);
-    const ownLines = linesOf(options.serverDirectives, 0);
+    const location = this.locationOf('server-1', port);
+    const extraLines = linesOf(options.serverDirectives, 0);
     const configuration = serverConfiguration({
-      ...place,
+      ...location,
       master: null,
       password,
       directives: [
-        ...linesWith(this.networkDirectives(place.name)),
-        ...linesWith(guardSetting(options, 'vedette', ownLines)),
-        ...ownLines,
+        ...linesWith(this.networkDirectives(location.name)),
+        ...linesWith(guardSetting(options, 'vedette', extraLines)),
+        ...extraLines,
       ],
     });
     this.server = new Member(platform, {
-      ...place,
+      ...location,
       engine: 'vedette',
       configuration,
     });
@@ -51,8 +51,8 @@ export class SingleServer extends Topology {
     return this.relay(this.members);
   }
 
-  protected override async bringUp(leftMs: () => number): Promise<void> {
-    await this.server.start(leftMs());
+  protected override async bringUp(remainingMs: () => number): Promise<void> {
+    await this.server.start(remainingMs());
   }
 }
 
@@ -71,7 +71,7 @@ export class SingleRoles implements Roles {
     return Promise.resolve([]);
   }
 
-  noteMasters(): Promise<void> {
+  recordMasters(): Promise<void> {
     return Promise.resolve();
   }
 
@@ -79,7 +79,7 @@ export class SingleRoles implements Roles {
     return Promise.resolve('a single server has no replica');
   }
 
-  async unsettled(): Promise<string | null> {
+  async convergenceProblem(): Promise<string | null> {
     const { server } = this;
     if (server.state !== 'running') return `${server.name} is ${server.state}`;
     const role = await server.call('ROLE');
@@ -87,8 +87,8 @@ export class SingleRoles implements Roles {
     return role[0] === 'master' || role[3] === 'connected' ? null : `${server.name} is not in sync`;
   }
 
-  notAsAtFirst(): Promise<string | null> {
-    return this.unsettled();
+  initialRolesProblem(): Promise<string | null> {
+    return this.convergenceProblem();
   }
 
   requestSwitchover(): Promise<void> {

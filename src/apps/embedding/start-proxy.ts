@@ -6,8 +6,8 @@ import {
   addresses,
   readOptions,
   text,
-  wholeNumber,
-  yesOrNo,
+  integer,
+  booleanValue,
   type OptionReaders,
   type WithAddressList,
 } from '../../client/options.js';
@@ -23,7 +23,7 @@ import { createLogger, type Logger } from '../../base/log/logger.js';
 import { createNodePlatform } from '../../base/platform/node/index.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { Proxy } from '../../proxy/proxy.js';
-import { LEAST_REPLICA_LAG_MS, type ProxyBasics, type ProxySettings } from '../../proxy/settings.js';
+import { MIN_REPLICA_LAG_MS, type ProxyBasics, type ProxySettings } from '../../proxy/settings.js';
 import { textFromBytes } from '../../base/resp/ascii.js';
 import { memberListOf, startMemberProxy } from './member-proxy.js';
 import { StartedProxy } from './started-proxy.js';
@@ -75,21 +75,21 @@ export interface MemberProxyOptions extends Omit<AnyProxyOptions, DiscoveryOptio
 }
 
 /** The maximum delay of a Node timer. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 const COMMON_OPTIONS: OptionReaders<Omit<AnyProxyOptions, DiscoveryOption>> = {
-  splitCommands: yesOrNo,
+  splitCommands: booleanValue,
   host: text,
-  port: wholeNumber(0, 65_535),
-  replicaPort: wholeNumber(0, 65_535),
-  maxReplicaLagMs: wholeNumber(LEAST_REPLICA_LAG_MS),
-  maxWaitMs: wholeNumber(1, LONGEST_TIMER_MS),
-  maxClientBytes: wholeNumber(1),
-  maxTotalBytes: wholeNumber(1),
-  maxClients: wholeNumber(1),
-  shutdownTimeoutMs: wholeNumber(0, LONGEST_TIMER_MS),
-  protectedMode: yesOrNo,
-  closeSubscribers: yesOrNo,
+  port: integer(0, 65_535),
+  replicaPort: integer(0, 65_535),
+  maxReplicaLagMs: integer(MIN_REPLICA_LAG_MS),
+  maxWaitMs: integer(1, MAX_TIMER_MS),
+  maxClientBytes: integer(1),
+  maxTotalBytes: integer(1),
+  maxClients: integer(1),
+  shutdownTimeoutMs: integer(0, MAX_TIMER_MS),
+  protectedMode: booleanValue,
+  closeSubscribers: booleanValue,
   tls,
   listenTls,
   log: {
@@ -106,7 +106,7 @@ const OPTIONS: OptionReaders<AnyProxyOptions> = {
   masterPassword: passwordOption,
   sentinelUsername: text,
   sentinelPassword: passwordOption,
-  optionalLogin: yesOrNo,
+  optionalLogin: booleanValue,
   addressMap: DISCOVERY_OPTIONS.addressMap,
   sentinelTls: tls,
   ...COMMON_OPTIONS,
@@ -122,7 +122,7 @@ const MEMBER_OPTIONS: OptionReaders<MemberProxyOptions> = {
   },
   username: text,
   password: passwordOption,
-  cluster: yesOrNo,
+  cluster: booleanValue,
   ...COMMON_OPTIONS,
 };
 

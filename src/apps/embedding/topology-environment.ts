@@ -47,16 +47,16 @@ export class TopologyEnvironment {
       hasGuards: options.guards ?? false,
       ...(options.startTimeoutMs === undefined ? {} : { startTimeoutMs: options.startTimeoutMs }),
       ...(options.directives === undefined ? {} : { serverDirectives: options.directives }),
-      findPorts: (count, companionDistance) => this.ports.take(count, companionDistance),
+      findPorts: (count, companionDistance) => this.ports.reserve(count, companionDistance),
     };
-    const place = options.dir === undefined ? {} : { directory: options.dir };
+    const location = options.dir === undefined ? {} : { directory: options.dir };
     if (options.processes === true) {
       const network = canRelay(base) ? new FaultNetwork(base) : null;
       this.platform = base;
       this.links = network === null ? null : new LinkFaults(network);
       // The topology closes its network itself.
       this.closeLinks = () => undefined;
-      this.topologyOptions = { ...common, ...place, ...(network === null ? {} : { network }) };
+      this.topologyOptions = { ...common, ...location, ...(network === null ? {} : { network }) };
     } else {
       const machine = new EmbeddedPlatform(base, {
         hasFiles: options.dir !== undefined,
@@ -66,7 +66,7 @@ export class TopologyEnvironment {
       this.platform = machine;
       this.links = new LinkFaults(machine.links);
       this.closeLinks = () => machine.links.close();
-      this.topologyOptions = { directory: MEMORY_DIRECTORY, ...common, ...place };
+      this.topologyOptions = { directory: MEMORY_DIRECTORY, ...common, ...location };
     }
   }
 
@@ -91,7 +91,7 @@ export class TopologyEnvironment {
   observe(topology: LocalTopology): void {
     const observer = (this.observer = new LocalObserver(this.platform, topology));
     observer.on('step', (step) => {
-      const sighting = observer.sightingOf(step);
+      const sighting = observer.observedStepOf(step);
       if (sighting !== null) this.timeline.sighting(sighting);
     });
     // A test may kill the master before the observer has found it. The observer then finds the next master.

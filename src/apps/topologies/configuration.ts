@@ -1,7 +1,7 @@
 /** The initial configuration files of a topology's members. */
 import { bytesFromText, quoteBytes } from '../../base/resp/ascii.js';
 import type { HostAndPort } from '../../client/address.js';
-import { withValue } from './kept-configuration.js';
+import { withValue } from './saved-configuration.js';
 import { LOG_FILE } from './member.js';
 
 interface CommonConfiguration {
@@ -69,7 +69,7 @@ export function resumedConfiguration(
   changes: Readonly<Record<string, string | null>>,
 ): string[] {
   let changed = withValue(lines, 'dir', quote(directory));
-  for (const [words, value] of Object.entries(changes)) changed = withValue(changed, words, value);
+  for (const [directive, value] of Object.entries(changes)) changed = withValue(changed, directive, value);
   // Removes the empty string after the final newline, because that newline is written again.
   while (changed[0] !== undefined && changed.at(-1) === '') changed.pop();
   return changed.filter((line) => line !== '');
@@ -77,7 +77,9 @@ export function resumedConfiguration(
 
 /** Formats values that are keyed by directive as configuration lines. A null value yields no line. */
 export function linesWith(values: Readonly<Record<string, string | null>>): string[] {
-  return Object.entries(values).flatMap(([words, value]) => (value === null ? [] : `${words} ${value}`));
+  return Object.entries(values).flatMap(([directive, value]) =>
+    value === null ? [] : `${directive} ${value}`,
+  );
 }
 
 function commonLines({ address, listening, directory }: CommonConfiguration): string[] {

@@ -199,8 +199,8 @@ export class FaultNetwork {
 
   private addressFor(party: Party, network: string): string {
     for (const [address, known] of this.parties) if (known === party) return address;
-    const taken = [...this.parties.keys()].filter((address) => address.startsWith(network)).length;
-    const address = `${network}${taken + 1}`;
+    const usedAddresses = [...this.parties.keys()].filter((address) => address.startsWith(network)).length;
+    const address = `${network}${usedAddresses + 1}`;
     this.parties.set(address, party);
     return address;
   }

@@ -1,6 +1,6 @@
 /** Decides `data-loss-guards` for the members of a topology, which behaves like Redis unless safety is requested. Pure. */
 import { ACKNOWLEDGEMENTS } from './durability.js';
-import { valueOf } from './kept-configuration.js';
+import { valueOf } from './saved-configuration.js';
 import type { Engine } from './programs.js';
 import type { TopologySettings } from './topology.js';
 
@@ -18,16 +18,16 @@ export function guardSetting(
   { hasGuards, isDurable }: Settings,
   engine: Engine,
   serverLines: readonly string[],
-  keptLines: readonly string[] = [],
+  savedLines: readonly string[] = [],
 ): Record<string, string | null> {
   if (engine !== 'vedette') return { [GUARDS]: null };
   if (hasGuards === undefined) return {};
   if (hasGuards || isDurable === true) return { [GUARDS]: 'yes' };
-  const given = valueOf(keptLines, GUARDS) ?? valueOf(serverLines, GUARDS);
-  return { [GUARDS]: given ?? (asksForSafety(serverLines) ? 'yes' : 'no') };
+  const given = valueOf(savedLines, GUARDS) ?? valueOf(serverLines, GUARDS);
+  return { [GUARDS]: given ?? (requestsSafety(serverLines) ? 'yes' : 'no') };
 }
 
-function asksForSafety(lines: readonly string[]): boolean {
+function requestsSafety(lines: readonly string[]): boolean {
   const valueIn = (name: string): string => valueOf(lines, name)?.replace(/["']/g, '').toLowerCase() ?? '';
   return Number(valueIn(ACKNOWLEDGEMENTS)) > 0 || valueIn('replica-refuse-empty-master') === 'yes';
 }

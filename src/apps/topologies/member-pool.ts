@@ -29,7 +29,7 @@ export class MemberPool {
 
   /** A port that stays reserved until the end. Its cluster bus port is free, too. */
   async freePort(): Promise<number> {
-    return (await this.ports.take(1, BUS_PORT_DISTANCE))[0]!;
+    return (await this.ports.reserve(1, BUS_PORT_DISTANCE))[0]!;
   }
 
   /** Starts a server without persistence. `options` replace the defaults, for example to start a sentinel. */

@@ -13,7 +13,7 @@ import type { ChildExit, ChildProcess, Platform } from '../../base/platform/plat
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { LabError } from './errors.js';
-import { valueOf } from './kept-configuration.js';
+import { valueOf } from './saved-configuration.js';
 import type { ProcessGuard } from './process-guard.js';
 import { nameOfEngine, programOf, type Engine, type MemberRole } from './programs.js';
 import { defaultLimitMs, waitUntil } from './wait.js';
@@ -117,10 +117,10 @@ export class Member extends EventEmitter<MemberEvents> {
    * Empties the directory of a member that is down, and writes its initial configuration again.
    * @param extraLines lines to add to that configuration
    */
-  forgetAll(furtherLines: readonly string[] = []): void {
+  resetDirectory(extraLines: readonly string[] = []): void {
     if (this.child !== null) throw new LabError('WRONG_STATE', `${this.name} is not down`);
     this.platform.disk.removeTreeSync(this.directory);
-    this.writeConfiguration(furtherLines);
+    this.writeConfiguration(extraLines);
   }
 
   /** Starts the process. Resolves when the process replies to commands. */
@@ -144,7 +144,7 @@ export class Member extends EventEmitter<MemberEvents> {
       (error, exit) => this.exited(error, exit),
     );
     for (const task of this.startTasks) await task();
-    await waitUntil(this.platform, limitMs, () => this.answerProblem());
+    await waitUntil(this.platform, limitMs, () => this.reachabilityProblem());
   }
 
   /** Kills the process. Resolves when the process has ended. */
@@ -209,15 +209,15 @@ export class Member extends EventEmitter<MemberEvents> {
   }
 
   /** The value of a directive in the initial configuration; null if it is absent. */
-  configured(words: string): string | null {
-    return valueOf(this.options.configuration, words);
+  configured(directive: string): string | null {
+    return valueOf(this.options.configuration, directive);
   }
 
   /** The value of a directive in the current configuration file, which the process rewrites. */
-  saved(words: string): string | null {
+  saved(directive: string): string | null {
     return valueOf(
       this.platform.disk.readFileSync(this.configurationFile).toString('utf8').split('\n'),
-      words,
+      directive,
     );
   }
 
@@ -232,12 +232,12 @@ export class Member extends EventEmitter<MemberEvents> {
     return this.platform.disk.readFileSync(this.logFile).toString('utf8');
   }
 
-  private writeConfiguration(furtherLines: readonly string[] = []): void {
+  private writeConfiguration(extraLines: readonly string[] = []): void {
     const { disk } = this.platform;
     const { isPrivate, command, configuration } = this.options;
     disk.makeDirectorySync(this.directory, isPrivate === true ? PRIVATE_DIRECTORY_MODE : undefined);
     if (command !== undefined && this.options.isSupervisor !== true) return;
-    const lines = [...configuration, ...furtherLines];
+    const lines = [...configuration, ...extraLines];
     const text = bytesFromText(lines.join('\n') + '\n');
     disk.replaceFileSync(this.configurationFile, Buffer.from(text, 'latin1'), PRIVATE_FILE_MODE);
   }
@@ -257,7 +257,7 @@ export class Member extends EventEmitter<MemberEvents> {
   }
 
   /** Null once this member's process replies at its address. Another program may use the port. */
-  private async answerProblem(): Promise<string | null> {
+  private async reachabilityProblem(): Promise<string | null> {
     if (this.child === null) throw this.notStarted();
     if (this.options.command !== undefined) {
       (await this.openConnection()).close();
@@ -276,9 +276,9 @@ export class Member extends EventEmitter<MemberEvents> {
   }
 
   private notStarted(): LabError {
-    const said = `${this.output}\n${this.readLog()}`.trim().slice(-KEPT_OUTPUT_LENGTH);
+    const lastOutput = `${this.output}\n${this.readLog()}`.trim().slice(-KEPT_OUTPUT_LENGTH);
     const program = this.options.command?.[0] ?? nameOfEngine(this.engine);
-    return new LabError('NOT_STARTED', `${this.name} (${program}) exited immediately:\n${said}`);
+    return new LabError('NOT_STARTED', `${this.name} (${program}) exited immediately:\n${lastOutput}`);
   }
 
   private keepOutput(text: string): void {

@@ -21,8 +21,8 @@ import {
 } from './durability.js';
 import { LabError } from './errors.js';
 import { guardSetting } from './guards.js';
-import { valueOf } from './kept-configuration.js';
-import type { KeptMember, KeptSentinelTopology } from './kept-members.js';
+import { valueOf } from './saved-configuration.js';
+import type { SavedMember, SavedSentinelTopology } from './saved-topology.js';
 import { Member } from './member.js';
 import type { Engine } from './programs.js';
 import { sentinelProblem, replicationProblem } from './readiness.js';
@@ -64,7 +64,7 @@ export interface SentinelTopologySettings extends TopologySettings {
    * The state that an earlier run left in `directory`. The topology continues with its ports, roles, data and
    * configuration. There must be as many engines as members. Of the other options only `downAfterMs`, `isDurable`, `isFast`, `hasGuards`, `proxyPort` and `hasTls` apply then.
    */
-  readonly kept?: KeptSentinelTopology;
+  readonly kept?: SavedSentinelTopology;
 }
 
 /** Difference between the ports of a server and of a sentinel. */
@@ -141,11 +141,11 @@ export class SentinelTopology extends Topology {
     await super.close();
   }
 
-  override async startAnew(): Promise<void> {
+  override async restartFresh(): Promise<void> {
     // The files also have the epochs of sentinels that are down.
     const epochs = this.sentinels.map((sentinel) => Number(sentinel.saved('sentinel current-epoch') ?? 0));
     this.firstEpoch = maxOf(epochs, this.firstEpoch) + 1;
-    await super.startAnew();
+    await super.restartFresh();
   }
 
   /** The configuration epoch of a sentinel; 0 if the sentinel is not running. */
@@ -165,16 +165,16 @@ export class SentinelTopology extends Topology {
     return this.relay(this.members);
   }
 
-  protected override async bringUp(leftMs: () => number): Promise<void> {
+  protected override async bringUp(remainingMs: () => number): Promise<void> {
     // The order avoids retries: replicas start after their master replies, and sentinels start after the replicas
     // are in sync.
     const master = this.firstMaster;
     const replicas = this.servers.filter((server) => server !== master);
-    await master.start(leftMs());
-    await Promise.all(replicas.map((replica) => replica.start(leftMs())));
-    await waitUntil(this.platform, leftMs(), () => this.syncProblem());
-    await Promise.all(this.sentinels.map((sentinel) => sentinel.start(leftMs())));
-    await this.waitReady(leftMs());
+    await master.start(remainingMs());
+    await Promise.all(replicas.map((replica) => replica.start(remainingMs())));
+    await waitUntil(this.platform, remainingMs(), () => this.syncProblem());
+    await Promise.all(this.sentinels.map((sentinel) => sentinel.start(remainingMs())));
+    await this.waitReady(remainingMs());
   }
 
   /** In a durable group that was stopped, the server with the longest history is elected, which need not be the initial master. */
@@ -222,16 +222,20 @@ export class SentinelTopology extends Topology {
 
   private makeServer(index: number, port: number, ports: Ports): Member {
     const { password, serverDirectives, kept, isDurable } = this.options;
-    const place = this.placeOf(`server-${index + 1}`, port);
+    const location = this.locationOf(`server-${index + 1}`, port);
     const count = ports.servers.length;
     const master = port === ports.master ? null : { host: this.host, port: ports.master };
-    const network = this.networkDirectives(place.name, ['replica-announce-ip'], kept?.servers[index]!.lines);
+    const network = this.networkDirectives(
+      location.name,
+      ['replica-announce-ip'],
+      kept?.servers[index]!.lines,
+    );
     const engine = enginesOf(this.options.servers)[index]!;
     const guards = this.guardsOf(engine, kept?.servers[index]);
     const configuration =
       kept === undefined
         ? serverConfiguration({
-            ...place,
+            ...location,
             master,
             password,
             directives: [
@@ -241,8 +245,8 @@ export class SentinelTopology extends Topology {
               ...linesOf(serverDirectives, index),
             ],
           })
-        : resumedConfiguration(kept.servers[index]!.lines, place.directory, {
-            ...place.listening,
+        : resumedConfiguration(kept.servers[index]!.lines, location.directory, {
+            ...location.listening,
             ...network,
             ...guards,
             appendonly: 'yes',
@@ -251,7 +255,7 @@ export class SentinelTopology extends Topology {
             ...(isDurable === true ? { [ACKNOWLEDGEMENTS]: String(acknowledgementsFor(count)) } : {}),
           });
     return new Member(this.platform, {
-      ...place,
+      ...location,
       engine,
       configuration,
     });
@@ -260,9 +264,9 @@ export class SentinelTopology extends Topology {
   private makeSentinel(index: number, port: number, ports: Ports): Member {
     const { options } = this;
     const { kept, downAfterMs } = options;
-    const place = this.placeOf(`sentinel-${index + 1}`, port, 'sentinel');
+    const location = this.locationOf(`sentinel-${index + 1}`, port, 'sentinel');
     const network = this.networkDirectives(
-      place.name,
+      location.name,
       ['sentinel announce-ip'],
       kept?.sentinels[index]!.lines,
     );
@@ -274,7 +278,7 @@ export class SentinelTopology extends Topology {
     const configuration =
       kept === undefined
         ? sentinelConfiguration({
-            ...place,
+            ...location,
             masterName: this.masterName,
             master: { host: this.host, port: ports.master },
             quorum: options.quorum ?? majorityOf(ports.sentinels.length),
@@ -289,25 +293,25 @@ export class SentinelTopology extends Topology {
               ...linesOf(options.sentinelDirectives, index),
             ],
           })
-        : resumedConfiguration(kept.sentinels[index]!.lines, place.directory, {
-            ...place.listening,
+        : resumedConfiguration(kept.sentinels[index]!.lines, location.directory, {
+            ...location.listening,
             ...network,
             ...(downAfterMs === undefined ? {} : { [downAfter]: String(downAfterMs) }),
             ...fast,
             ...guards,
             ...this.masterChange(kept.sentinels[index]!, ports.master),
           });
-    return new Member(this.platform, { ...place, engine, configuration });
+    return new Member(this.platform, { ...location, engine, configuration });
   }
 
-  private guardsOf(engine: Engine, member: KeptMember | undefined): Record<string, string | null> {
+  private guardsOf(engine: Engine, member: SavedMember | undefined): Record<string, string | null> {
     const { options } = this;
     const serverLines = options.kept?.master.lines ?? linesOf(options.serverDirectives, 0);
     return guardSetting(options, engine, serverLines, member?.lines);
   }
 
   /** Lines for a sentinel that missed the last failover. It learns the replicas from the master. */
-  private masterChange({ lines }: KeptMember, masterPort: number): Readonly<Record<string, string | null>> {
+  private masterChange({ lines }: SavedMember, masterPort: number): Readonly<Record<string, string | null>> {
     const monitor = `sentinel monitor ${this.masterName}`;
     const [, port, quorum] = valueOf(lines, monitor)?.split(/\s+/) ?? [];
     if (port === String(masterPort)) return {};

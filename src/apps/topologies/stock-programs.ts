@@ -25,21 +25,21 @@ export function findStockEngine(
   name: StockName,
   directories: readonly string[],
 ): Engine {
-  const has = (place: string, prefix: string): boolean => hasProgram(disk, place, `${prefix}-server`);
-  const empty = directories.find((place) => !has(place, 'redis') && !has(place, 'valkey'));
+  const has = (location: string, prefix: string): boolean => hasProgram(disk, location, `${prefix}-server`);
+  const empty = directories.find((location) => !has(location, 'redis') && !has(location, 'valkey'));
   if (empty !== undefined)
     throw new LabError('NOT_STARTED', `There is no redis-server or valkey-server in ${empty}`);
   const path = searchPath(processes);
-  const places = name === 'stock' && directories.length > 0 ? directories : [...directories, ...path];
+  const locations = name === 'stock' && directories.length > 0 ? directories : [...directories, ...path];
   const prefixes = name === 'stock' ? ['redis', 'valkey'] : [name];
   for (const prefix of prefixes) {
-    const candidates = places.filter((each) => has(each, prefix));
+    const candidates = locations.filter((each) => has(each, prefix));
     // Valkey also installs links with the names of Redis.
-    const own = name === 'redis' ? candidates.find((each) => !has(each, 'valkey')) : undefined;
-    const place = own ?? candidates[0];
-    if (place === undefined) continue;
+    const realRedis = name === 'redis' ? candidates.find((each) => !has(each, 'valkey')) : undefined;
+    const location = realRedis ?? candidates[0];
+    if (location === undefined) continue;
     // Absolute paths, because each member runs in a directory of its own.
-    const start = disk.absolutePath(`${place}/${prefix}`);
+    const start = disk.absolutePath(`${location}/${prefix}`);
     return { server: `${start}-server`, sentinel: `${start}-sentinel` };
   }
   const programs = prefixes.map((prefix) => `${prefix}-server`).join(' or ');
@@ -69,8 +69,10 @@ export function productOf({ processes }: Machine, engine: Engine): Promise<Produ
 
 /** Whether a product has this name and at least this version. */
 export function isAtLeast(product: Product | undefined, name: string, major: number, minor: number): boolean {
-  const [ownMajor = 0, ownMinor = 0] = product?.version.split('.').map(Number) ?? [];
-  return product?.name === name && (ownMajor > major || (ownMajor === major && ownMinor >= minor));
+  const [productMajor = 0, productMinor = 0] = product?.version.split('.').map(Number) ?? [];
+  return (
+    product?.name === name && (productMajor > major || (productMajor === major && productMinor >= minor))
+  );
 }
 
 /** Valkey 7.2 prints `Server v=7.2.5` without a name. */

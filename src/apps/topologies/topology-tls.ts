@@ -23,9 +23,9 @@ export interface TlsCertificates {
 const DAY_MS = 24 * 3600 * 1000;
 const VALID_DAYS = 365;
 /** Certificates of an earlier run are used again if they are valid for at least this time. */
-const LEAST_DAYS = 30;
+const MIN_REMAINING_DAYS = 30;
 /** Certificates are backdated, because the clock of a container may be behind. */
-const EARLIER_DAYS = 1;
+const BACKDATE_DAYS = 1;
 const PUBLIC_MODE = 0o644;
 
 export class TopologyTls {
@@ -110,7 +110,7 @@ function filesOf(directory: string, side: Side): TlsCertificates {
 
 function makeCertificates(nowMs: number): Readonly<Record<Side, TlsCertificates>> {
   const { ca, server, client } = makeLocalCertificates({
-    validFromMs: nowMs - EARLIER_DAYS * DAY_MS,
+    validFromMs: nowMs - BACKDATE_DAYS * DAY_MS,
     validUntilMs: nowMs + VALID_DAYS * DAY_MS,
   });
   return {
@@ -124,7 +124,7 @@ function hasValidFiles(
   { disk, clock, tls }: Pick<Platform, 'disk' | 'clock' | 'tls'>,
   sides: readonly Readonly<TlsCertificates>[],
 ): boolean {
-  const endMs = clock.nowMs() + LEAST_DAYS * DAY_MS;
+  const endMs = clock.nowMs() + MIN_REMAINING_DAYS * DAY_MS;
   return sides.every(({ ca, cert, key }) => {
     if ([ca, cert, key].some((path) => disk.statusSync(path) === null)) return false;
     return tls.certificate(disk.readFileSync(cert)).validUntilMs > endMs;

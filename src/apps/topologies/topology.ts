@@ -14,7 +14,7 @@ import { LabError } from './errors.js';
 import { MEMBER_NETWORK, RELAY_HOST, type FaultNetwork } from './fault-network.js';
 import type { Access } from './imported/access.js';
 import { withBlockingLines, type Sources } from './imported/blocking-lines.js';
-import { valueOf } from './kept-configuration.js';
+import { valueOf } from './saved-configuration.js';
 import type { Member } from './member.js';
 import { HeldPorts } from './ports/held-ports.js';
 import { isPortFree, LAST_PORT } from './ports/ports.js';
@@ -67,7 +67,7 @@ export interface TopologySettings {
   /** Prevents the system from using the members' ports for outgoing connections. For ports that a user has chosen. */
   readonly holdsPorts?: boolean;
   /**
-   * Time limit from the start of the first member until the topology works, also for {@link Topology.startAnew}.
+   * Time limit from the start of the first member until the topology works, also for {@link Topology.restartFresh}.
    * Default: 30000.
    */
   readonly startTimeoutMs?: number;
@@ -86,11 +86,11 @@ export type FindPorts = (count: number, companionDistance: number) => Promise<nu
 
 export const HOST = RELAY_HOST;
 /** With this directive each write reaches a file before its reply, so the directory has the data however the run ends. */
-export const KEEPING_DATA: readonly string[] = ['appendonly yes'];
+export const PERSISTENCE_DIRECTIVES: readonly string[] = ['appendonly yes'];
 /** Number of attempts with other ports, if another program takes a free port first. */
 const PORT_ATTEMPTS = 3;
-const ENDING_LIMIT_MS = 3000;
-const ENDING_CHECK_MS = 50;
+const PORT_RELEASE_TIMEOUT_MS = 3000;
+const PORT_RELEASE_POLL_MS = 50;
 
 export abstract class Topology {
   /** The password of the servers' default user. */
@@ -162,8 +162,8 @@ export abstract class Topology {
   /** @internal Starts all members. Resolves when the topology works. */
   async start(): Promise<void> {
     if (this.common.holdsPorts === true) {
-      const taken = await this.heldPorts.hold(this.ports);
-      if (taken.length > 0) throw portsInUse(taken);
+      const busyPorts = await this.heldPorts.hold(this.ports);
+      if (busyPorts.length > 0) throw portsInUse(busyPorts);
     }
     await this.openRelays();
     await this.bringUpInTime().catch(async (error: unknown) => {
@@ -172,9 +172,9 @@ export abstract class Topology {
   }
 
   /** Kills all members and starts them again at the same addresses, without data and in their initial roles. Relays stay open. */
-  async startAnew(): Promise<void> {
+  async restartFresh(): Promise<void> {
     await Promise.all(this.members.map((member) => member.kill()));
-    for (const member of this.members) member.forgetAll(this.linesToKeep(member));
+    for (const member of this.members) member.resetDirectory(this.linesToKeep(member));
     await this.bringUpInTime();
   }
 
@@ -199,7 +199,7 @@ export abstract class Topology {
     return this.members.map(({ address }) => address.port);
   }
 
-  protected abstract bringUp(leftMs: () => number): Promise<void>;
+  protected abstract bringUp(remainingMs: () => number): Promise<void>;
 
   /** Lines to add to a member's initial configuration for a fresh start. */
   protected linesToKeep(_member: Member): readonly string[] {
@@ -217,16 +217,16 @@ export abstract class Topology {
   protected networkDirectives(
     name: string,
     announcing: readonly string[] = [],
-    keptLines?: readonly string[],
+    savedLines?: readonly string[],
   ): Record<string, string | null> {
     const { network } = this.common;
-    const hadNetwork = valueOf(keptLines ?? [], 'bind')?.includes(MEMBER_NETWORK) === true;
+    const hadNetwork = valueOf(savedLines ?? [], 'bind')?.includes(MEMBER_NETWORK) === true;
     if (network === undefined && !hadNetwork) return {};
     return {
-      ...(keptLines === undefined ? {} : { bind: network?.hostOfMember(name) ?? HOST }),
+      ...(savedLines === undefined ? {} : { bind: network?.hostOfMember(name) ?? HOST }),
       'bind-source-addr': network?.sourceOfMember(name) ?? null,
       'protected-mode': network === undefined ? null : 'no',
-      ...Object.fromEntries(announcing.map((words) => [words, network?.announcedHost ?? null])),
+      ...Object.fromEntries(announcing.map((directive) => [directive, network?.announcedHost ?? null])),
     };
   }
 
@@ -252,7 +252,7 @@ export abstract class Topology {
     }
   }
 
-  protected placeOf(name: string, port: number, role: MemberRole = 'server') {
+  protected locationOf(name: string, port: number, role: MemberRole = 'server') {
     return {
       name,
       role,
@@ -282,7 +282,7 @@ export async function startTopology<Started extends Topology, Ports>(
 ): Promise<Started> {
   for (let attempt = 1; ; attempt++) {
     const reserved = new ReservedPorts(platform);
-    const topology = await choosePorts(findPorts ?? ((count, distance) => reserved.take(count, distance)))
+    const topology = await choosePorts(findPorts ?? ((count, distance) => reserved.reserve(count, distance)))
       .then(make)
       .catch((error: unknown) => {
         reserved.release();
@@ -301,14 +301,14 @@ export async function startTopology<Started extends Topology, Ports>(
 
 /** @throws LabError PORT_IN_USE with all ports that are in use; RangeError for a port above 65535, or for two members */
 export async function requireFreePorts(platform: Platform, ports: readonly number[]): Promise<void> {
-  const taken: number[] = [];
+  const busyPorts: number[] = [];
   for (const port of ports) {
     if (port > LAST_PORT) throw new RangeError(`port ${port} does not exist: begin at a lower one`);
     if (ports.indexOf(port) !== ports.lastIndexOf(port))
       throw new RangeError(`two members would use port ${port}`);
-    if (!(await isPortFree(platform, HOST, port))) taken.push(port);
+    if (!(await isPortFree(platform, HOST, port))) busyPorts.push(port);
   }
-  if (taken.length > 0) throw portsInUse(taken);
+  if (busyPorts.length > 0) throw portsInUse(busyPorts);
 }
 
 /**
@@ -316,19 +316,19 @@ export async function requireFreePorts(platform: Platform, ports: readonly numbe
  * @throws LabError PORT_IN_USE
  */
 export async function waitForFreePorts(platform: Platform, ports: readonly number[]): Promise<void> {
-  const endMs = platform.clock.monotonicMs() + ENDING_LIMIT_MS;
+  const endMs = platform.clock.monotonicMs() + PORT_RELEASE_TIMEOUT_MS;
   for (;;) {
     try {
       return await requireFreePorts(platform, ports);
     } catch (error) {
       if (!(error instanceof LabError) || platform.clock.monotonicMs() > endMs) throw error;
-      await delay(platform.timers, ENDING_CHECK_MS);
+      await delay(platform.timers, PORT_RELEASE_POLL_MS);
     }
   }
 }
 
-function portsInUse(taken: readonly number[]): LabError {
-  const which = taken.length === 1 ? `Port ${taken[0]} is` : `Ports ${taken.join(', ')} are`;
+function portsInUse(busyPorts: readonly number[]): LabError {
+  const which = busyPorts.length === 1 ? `Port ${busyPorts[0]} is` : `Ports ${busyPorts.join(', ')} are`;
   return new LabError('PORT_IN_USE', `${which} in use`);
 }
 

@@ -3,8 +3,8 @@ import { delay } from '../../base/platform/delay.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { LabError } from './errors.js';
 
-const SHORTEST_REST_MS = 10;
-const LONGEST_REST_MS = 500;
+const MIN_POLL_INTERVAL_MS = 10;
+const MAX_POLL_INTERVAL_MS = 500;
 const DEFAULT_LIMIT_MS = 30_000;
 const LIMIT_VARIABLE = 'VEDETTE_WAIT_LIMIT_MS';
 
@@ -30,7 +30,7 @@ export async function waitUntil(
 ): Promise<void> {
   const startMs = platform.clock.monotonicMs();
   for (;;) {
-    const askedMs = platform.clock.monotonicMs();
+    const checkedAtMs = platform.clock.monotonicMs();
     const missing = await condition().catch((error: Error) => {
       if (error instanceof LabError) throw error;
       return error.message;
@@ -43,7 +43,7 @@ export async function waitUntil(
     // Polls less often after a slow check, because the machine is busy and the members need the CPU more.
     await delay(
       platform.timers,
-      Math.min(Math.max(SHORTEST_REST_MS, 2 * (nowMs - askedMs)), LONGEST_REST_MS),
+      Math.min(Math.max(MIN_POLL_INTERVAL_MS, 2 * (nowMs - checkedAtMs)), MAX_POLL_INTERVAL_MS),
     );
   }
 }

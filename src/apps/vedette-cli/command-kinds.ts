@@ -70,23 +70,23 @@ const SENTINEL_LOGINS: ReadonlySet<string> = new Set([
 
 /** Whether a command contains a password or another part of a login, and must not be stored. */
 export function isSensitive(args: readonly string[]): boolean {
-  const words = args.map(toLowerAscii);
-  const [command, subcommand] = words;
+  const lowerCaseArgs = args.map(toLowerAscii);
+  const [command, subcommand] = lowerCaseArgs;
   switch (command) {
     case 'auth':
       return true;
     case 'acl':
       // DRYRUN has another command as its arguments.
-      return subcommand === 'setuser' || (subcommand === 'dryrun' && isSensitive(words.slice(3)));
+      return subcommand === 'setuser' || (subcommand === 'dryrun' && isSensitive(lowerCaseArgs.slice(3)));
     case 'command':
-      return subcommand?.startsWith('getkeys') === true && isSensitive(words.slice(2));
+      return subcommand?.startsWith('getkeys') === true && isSensitive(lowerCaseArgs.slice(2));
     case 'config':
-      return subcommand === 'set' && words.some(isSensitiveDirective);
+      return subcommand === 'set' && lowerCaseArgs.some(isSensitiveDirective);
     case 'sentinel':
-      return words.some((word) => SENTINEL_LOGINS.has(word) || isSensitiveDirective(word));
+      return lowerCaseArgs.some((word) => SENTINEL_LOGINS.has(word) || isSensitiveDirective(word));
     case 'hello':
     case 'migrate':
-      return words.includes('auth') || words.includes('auth2');
+      return lowerCaseArgs.includes('auth') || lowerCaseArgs.includes('auth2');
     default:
       return false;
   }

@@ -180,7 +180,7 @@ export class CommandRunner {
       if (isWord(args[0]!, 'sync') || isWord(args[0]!, 'psync'))
         return this.printReplicationStream(connection, args);
       connection.send(args);
-      const reply = await this.readAnswer(connection, args);
+      const reply = await this.readReply(connection, args);
       if (reply.type === 'error') {
         const redirection = options.followsRedirections ? readRedirection(reply.text) : null;
         if (redirection !== null) return redirection;
@@ -198,7 +198,7 @@ export class CommandRunner {
   }
 
   /** Reads until the reply to a command and prints all replies and messages before it. */
-  private async readAnswer(connection: WireConnection, args: readonly string[]): Promise<WireReply> {
+  private async readReply(connection: WireConnection, args: readonly string[]): Promise<WireReply> {
     const verbatim = isPrintedVerbatim(args);
     const subscribing = subscribingCommand(args[0]!);
     // The server confirms a subscription with one message for each channel, or with one message if no channel is
@@ -333,12 +333,12 @@ export class CommandRunner {
   private printOutOfBand(reply: WireReply): void {
     const { format, showsPushes } = this.settings;
     if (!showsPushes) return;
-    const isForPerson = format.mode === 'terminal';
+    const isHumanReadable = format.mode === 'terminal';
     if (reply.type === 'attribute') {
-      if (isForPerson) this.terminal.write(formatForTerminal(reply));
+      if (isHumanReadable) this.terminal.write(formatForTerminal(reply));
       return;
     }
-    const invalidation = isForPerson ? formatInvalidation(reply) : null;
+    const invalidation = isHumanReadable ? formatInvalidation(reply) : null;
     if (invalidation === null) this.print(reply);
     else this.terminal.write(invalidation);
   }

@@ -1,24 +1,24 @@
 /** Waits for the first of several events. */
 
 /** Starts to listen and returns a function that stops. May report an event immediately. */
-export type Listening<What> = (tell: (what: What) => void) => () => void;
+export type EventSource<What> = (emit: (event: What) => void) => () => void;
 
 /**
  * Resolves with the first event and stops the other listeners. If several events are ready, the order of the
  * arguments decides.
  */
-export function firstOf<What>(...sources: readonly Listening<What>[]): Promise<What> {
+export function firstOf<What>(...sources: readonly EventSource<What>[]): Promise<What> {
   return new Promise((resolve) => {
     let settled = false;
     const stops: (() => void)[] = [];
-    const tell = (what: What): void => {
+    const emit = (event: What): void => {
       if (settled) return;
       settled = true;
       for (const stop of stops) stop();
-      resolve(what);
+      resolve(event);
     };
     for (const listen of sources) {
-      const stop = listen(tell);
+      const stop = listen(emit);
       if (settled) {
         stop();
         return;

@@ -1,10 +1,10 @@
 /** The lines entered by the user, stored in a file between sessions. Lines with passwords are left out. */
 import type { Platform } from '../../base/platform/platform.js';
-import { splitWords } from '../../base/resp/ascii.js';
+import { splitArgs } from '../../base/resp/ascii.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { isSensitive } from './command-kinds.js';
 import { dotFilePath } from './dot-file.js';
-import { isRepetition, wholeInteger } from './leading-number.js';
+import { isRepetition, strictInteger } from './leading-number.js';
 
 const MAX_LINES = 1000;
 const FILE_VARIABLE = 'REDISCLI_HISTFILE';
@@ -34,7 +34,7 @@ export class History {
 
   /** Adds a line and saves the history, unless the line must not be stored. */
   add(line: string): void {
-    if (!this.isKept(line) || this.lines.at(-1) === line) return;
+    if (!this.shouldStore(line) || this.lines.at(-1) === line) return;
     this.lines.push(line);
     if (this.lines.length > MAX_LINES) this.lines.shift();
     this.save();
@@ -44,11 +44,11 @@ export class History {
    * False for lines with passwords, empty lines, and invalid repeat counts. A line with unbalanced quotes is stored,
    * so that the user can correct it, unless it has a password.
    */
-  isKept(line: string): boolean {
-    const words = splitWords(line) ?? line.split(/[\s"']+/).filter((word) => word !== '');
-    const repeat = words.length > 1 ? wholeInteger(words[0]!) : null;
-    if (words.length === 0 || (repeat !== null && !isRepetition(repeat))) return false;
-    return !isSensitive(repeat === null ? words : words.slice(1));
+  shouldStore(line: string): boolean {
+    const args = splitArgs(line) ?? line.split(/[\s"']+/).filter((word) => word !== '');
+    const repeat = args.length > 1 ? strictInteger(args[0]!) : null;
+    if (args.length === 0 || (repeat !== null && !isRepetition(repeat))) return false;
+    return !isSensitive(repeat === null ? args : args.slice(1));
   }
 
   private load(path: string): string[] {
@@ -56,7 +56,7 @@ export class History {
       const text = this.platform.disk.readFileSync(path).latin1Slice();
       return text
         .split('\n')
-        .filter((line) => this.isKept(line))
+        .filter((line) => this.shouldStore(line))
         .slice(-MAX_LINES);
     } catch {
       // Without a readable file the session starts with an empty history.

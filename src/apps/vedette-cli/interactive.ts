@@ -1,14 +1,14 @@
 /** The interactive session: reads commands from a terminal or a pipe until the input ends. */
 import type { Platform } from '../../base/platform/platform.js';
 import type { LineSource, Terminal } from '../../base/platform/terminal.js';
-import { isWord, splitWords, toLowerAscii } from '../../base/resp/ascii.js';
+import { isWord, splitArgs, toLowerAscii } from '../../base/resp/ascii.js';
 import type { CommandRunner } from './command-runner.js';
 import { firstOf } from './first-of.js';
 import { GENERAL_HELP } from './help/command-help.js';
 import type { HelpLoader } from './help/help-loader.js';
-import { isRepetition, leadingInteger, wholeInteger } from './leading-number.js';
+import { isRepetition, leadingInteger, strictInteger } from './leading-number.js';
 import type { Preferences } from './preferences.js';
-import { writeOwnText } from './own-text.js';
+import { writeStyledText } from './styled-text.js';
 
 const WAITING_TEXT = 'Reading messages... (press Ctrl-C to quit or any key to type command)\r';
 const BRIGHT = '\x1b[1;90m';
@@ -77,57 +77,57 @@ export class InteractiveSession {
   private async handleLine(line: string): Promise<Outcome> {
     const { terminal } = this.settings;
     this.settings.onLine(line);
-    const words = splitWords(line);
-    if (words === null) {
+    const args = splitArgs(line);
+    if (args === null) {
       terminal.write('Invalid argument(s)\n');
       return 'go on';
     }
-    const [first] = words;
+    const [first] = args;
     if (first === undefined) return 'go on';
     if (isWord(first, 'quit') || isWord(first, 'exit')) return 'quit';
-    return await this.runLine(words);
+    return await this.runLine(args);
   }
 
   /** Runs the program's own commands and sends all others to the server. A number before a command repeats it. */
-  private async runLine(words: readonly string[]): Promise<Outcome> {
+  private async runLine(args: readonly string[]): Promise<Outcome> {
     const { terminal, runner } = this.settings;
-    const command = toLowerAscii(words[0]!);
-    const repeat = words.length > 1 ? wholeInteger(command) : null;
+    const command = toLowerAscii(args[0]!);
+    const repeat = args.length > 1 ? strictInteger(command) : null;
     if (repeat !== null) {
-      if (isRepetition(repeat)) return await this.runCommand(words.slice(1), repeat);
+      if (isRepetition(repeat)) return await this.runCommand(args.slice(1), repeat);
       terminal.write('Invalid vedette-cli repeat command option value.\n');
     } else if (command.startsWith(':')) {
-      const problem = this.settings.preferences.apply(words);
+      const problem = this.settings.preferences.apply(args);
       if (problem !== null) terminal.write(`${problem}\n`);
     } else if (command === 'restart') {
       terminal.write("Use 'restart' only in Lua debugging mode.\n");
-    } else if (command === 'connect' && words.length === 3) {
-      await runner.connectTo(words[1]!, leadingInteger(words[2]!));
-    } else if (command === 'clear' && words.length === 1) {
-      this.writeOwn(CLEAR_SCREEN);
+    } else if (command === 'connect' && args.length === 3) {
+      await runner.connectTo(args[1]!, leadingInteger(args[2]!));
+    } else if (command === 'clear' && args.length === 1) {
+      this.writeCliText(CLEAR_SCREEN);
     } else {
-      return await this.runCommand(words, 1);
+      return await this.runCommand(args, 1);
     }
     return 'go on';
   }
 
-  private writeOwn(text: string): void {
-    writeOwnText(this.settings.terminal, this.settings.platform, text);
+  private writeCliText(text: string): void {
+    writeStyledText(this.settings.terminal, this.settings.platform, text);
   }
 
-  private async runCommand(words: readonly string[], repeat: number): Promise<Outcome> {
-    const { platform, terminal, runner, isForTerminal: isForPerson } = this.settings;
+  private async runCommand(args: readonly string[], repeat: number): Promise<Outcome> {
+    const { platform, terminal, runner, isForTerminal: isHumanReadable } = this.settings;
     const { clock } = platform;
-    const command = toLowerAscii(words[0]!);
+    const command = toLowerAscii(args[0]!);
     if (command === 'help' || command === '?') {
-      this.writeOwn(await helpText(this.settings.helpLoader, words.slice(1)));
+      this.writeCliText(await helpText(this.settings.helpLoader, args.slice(1)));
       return 'go on';
     }
     const startMs = clock.monotonicMs();
-    const outcome = await runner.run(words, repeat);
+    const outcome = await runner.run(args, repeat);
     if (outcome === 'lost while monitoring') return 'lost';
     const tookMs = clock.monotonicMs() - startMs;
-    if (isForPerson && tookMs >= SLOW_MS) terminal.write(`(${(tookMs / 1000).toFixed(2)}s)\n`);
+    if (isHumanReadable && tookMs >= SLOW_MS) terminal.write(`(${(tookMs / 1000).toFixed(2)}s)\n`);
     return 'go on';
   }
 
@@ -140,21 +140,21 @@ export class InteractiveSession {
   }
 
   private async readMessages(): Promise<Outcome> {
-    const { terminal, lines, runner, isForTerminal: isForPerson, hasColor } = this.settings;
+    const { terminal, lines, runner, isForTerminal: isHumanReadable, hasColor } = this.settings;
     while (runner.isSubscribed) {
-      if (isForPerson) terminal.write(hasColor ? BRIGHT + WAITING_TEXT + RESET_COLOR : WAITING_TEXT);
+      if (isHumanReadable) terminal.write(hasColor ? BRIGHT + WAITING_TEXT + RESET_COLOR : WAITING_TEXT);
       const event = await firstOf<'message' | 'lost' | 'input' | 'interrupt'>(
-        (tell) => {
+        (emit) => {
           // The waiting text is erased before the message is printed.
           const erase = (): void => {
-            if (isForPerson) this.writeOwn(ERASE_LINE);
+            if (isHumanReadable) this.writeCliText(ERASE_LINE);
           };
-          return runner.printNextMessage(erase, (printed) => tell(printed ? 'message' : 'lost'));
+          return runner.printNextMessage(erase, (printed) => emit(printed ? 'message' : 'lost'));
         },
-        (tell) => lines.onInput(() => tell('input')),
-        (tell) => lines.onInterrupt(() => tell('interrupt')),
+        (emit) => lines.onInput(() => emit('input')),
+        (emit) => lines.onInterrupt(() => emit('interrupt')),
       );
-      if (event !== 'message' && event !== 'lost' && isForPerson) this.writeOwn(ERASE_LINE);
+      if (event !== 'message' && event !== 'lost' && isHumanReadable) this.writeCliText(ERASE_LINE);
       if (event === 'interrupt' && !(await runner.connect())) return 'lost';
       if (event === 'lost') return 'lost';
       if (event === 'input') return 'go on';
@@ -164,6 +164,6 @@ export class InteractiveSession {
 }
 
 /** The output of `help` with the given arguments. */
-export async function helpText(helpLoader: HelpLoader, words: readonly string[]): Promise<string> {
-  return words.length === 0 ? GENERAL_HELP : (await helpLoader.load()).text(words);
+export async function helpText(helpLoader: HelpLoader, args: readonly string[]): Promise<string> {
+  return args.length === 0 ? GENERAL_HELP : (await helpLoader.load()).text(args);
 }

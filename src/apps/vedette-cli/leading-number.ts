@@ -12,7 +12,7 @@ export function leadingFraction(text: string): number {
  * Parses an entire argument like C's `strtol`: leading blanks and a sign are allowed, and an empty argument is 0. Returns null for other
  * text.
  */
-export function wholeInteger(text: string): number | null {
+export function strictInteger(text: string): number | null {
   return /^([ \t\n\v\f\r]*[+-]?[0-9]+)?$/.test(text) ? Number(text) : null;
 }
 

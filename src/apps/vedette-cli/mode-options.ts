@@ -1,5 +1,5 @@
 /** The command-line options that select a mode, such as `--scan`, and the settings of the modes. */
-import { bytesFromText, splitWords } from '../../base/resp/ascii.js';
+import { bytesFromText, splitArgs } from '../../base/resp/ascii.js';
 import { durationSeconds } from './durations.js';
 import { CliError } from './errors.js';
 import { leadingInteger } from './leading-number.js';
@@ -127,7 +127,7 @@ function choosing(mode: ModeName): (options: ModeOptions) => void {
 }
 
 function unquoted(text: string): string {
-  const words = splitWords(bytesFromText(text));
-  if (words?.length === 1) return words[0]!;
+  const args = splitArgs(bytesFromText(text));
+  if (args?.length === 1) return args[0]!;
   throw new CliError('Invalid quoted string specified for --quoted-pattern.');
 }

@@ -20,7 +20,7 @@ export interface CliOptions {
   /** The logins as bytes, once the flags are resolved. The second one is tried if the first is absent or refused. */
   credentials: Credentials;
   sentinelCredentials: Credentials;
-  asksPassword: boolean;
+  promptsForPassword: boolean;
   database: number;
   /** `auto` prefers RESP3 if the server supports it. Null means that no option was given, which selects RESP2. */
   protocol: 2 | 3 | 'auto' | null;
@@ -59,7 +59,7 @@ type Flag = (options: CliOptions) => void;
 type Setting = (options: CliOptions, value: string) => void;
 
 /** The maximum delay of a Node timer. */
-const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Options without a value. */
 const FLAGS: Readonly<Record<string, Flag>> = {
@@ -75,7 +75,7 @@ const FLAGS: Readonly<Record<string, Flag>> = {
   '--quoted-json': (options) => useJson(options, 'quoted-json'),
   '--quoted-input': (options) => (options.quotedInput = true),
   '--no-auth-warning': (options) => (options.warnsOfPassword = false),
-  '--askpass': (options) => (options.asksPassword = true),
+  '--askpass': (options) => (options.promptsForPassword = true),
 };
 
 /** Options with a value. */
@@ -104,7 +104,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
 };
 
 /** The options of redis-cli that this program does not support, with the reasons. */
-const MISSING: Readonly<Record<string, string>> = {
+const UNSUPPORTED_OPTIONS: Readonly<Record<string, string>> = {
   '--ldb': 'the Lua debugger is not supported',
   '--ldb-sync-mode': 'the Lua debugger is not supported',
 };
@@ -115,12 +115,12 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
   let i = 0;
   for (; i < args.length; i++) {
     const name = args[i]!;
-    const taken =
+    const consumed =
       options.cluster.parseOption(args, i) ||
       options.modes.parseOption(args, i) ||
       options.tls.parseOption(args, i);
-    if (taken > 0) {
-      i += taken - 1;
+    if (consumed > 0) {
+      i += consumed - 1;
       continue;
     }
     if (name === '--') {
@@ -133,7 +133,8 @@ export function parseCommandLine(args: readonly string[]): ParsedCommandLine {
     if (name === '-v' || name === '--version') return { kind: 'version' };
     if (Object.hasOwn(FLAGS, name)) FLAGS[name]!(options);
     else if (Object.hasOwn(SETTINGS, name) && !isLast) SETTINGS[name]!(options, args[++i]!);
-    else if (Object.hasOwn(MISSING, name)) throw new CliError(`${name}: ${MISSING[name]}, use redis-cli`);
+    else if (Object.hasOwn(UNSUPPORTED_OPTIONS, name))
+      throw new CliError(`${name}: ${UNSUPPORTED_OPTIONS[name]}, use redis-cli`);
     else if (!parseJoinedOption(options, name))
       throw new CliError(`Unrecognized option or bad number of args for: '${name}'`);
   }
@@ -170,7 +171,7 @@ function defaultOptions(): CliOptions {
     loginFlags: {},
     credentials: {},
     sentinelCredentials: {},
-    asksPassword: false,
+    promptsForPassword: false,
     database: 0,
     protocol: null,
     output: null,
@@ -228,5 +229,5 @@ function timeoutMsOf(text: string): number | null {
   if (withUnitMs === null && !/^([0-9]+(?:\.[0-9]*)?|\.[0-9]+)$/.test(text))
     throw new CliError('Invalid connection timeout for -t.');
   const ms = withUnitMs ?? Number(text) * 1000;
-  return ms === 0 ? null : Math.min(Math.max(1, Math.round(ms)), LONGEST_TIMEOUT_MS);
+  return ms === 0 ? null : Math.min(Math.max(1, Math.round(ms)), MAX_TIMEOUT_MS);
 }

@@ -1,6 +1,6 @@
 /** The user's preferences, from `:set` at the prompt or from a file. */
 import type { Platform } from '../../base/platform/platform.js';
-import { isWord, splitWords } from '../../base/resp/ascii.js';
+import { isWord, splitArgs } from '../../base/resp/ascii.js';
 import { dotFilePath } from './dot-file.js';
 
 const FILE_VARIABLE = 'REDISCLI_RCFILE';
@@ -13,8 +13,8 @@ export class Preferences {
    * Applies a line such as `:set nohints`.
    * @returns the error, or null
    */
-  apply(words: readonly string[]): string | null {
-    const [command = '', name] = words;
+  apply(args: readonly string[]): string | null {
+    const [command = '', name] = args;
     if (!isWord(command, ':set') || name === undefined) {
       return `unknown vedette-cli internal command '${command}'`;
     }
@@ -25,13 +25,13 @@ export class Preferences {
   }
 
   /** Reads the preferences file, if there is one. @param onError called for each invalid line */
-  load({ disk, processes }: Pick<Platform, 'disk' | 'processes'>, complain: (problem: string) => void): void {
+  load({ disk, processes }: Pick<Platform, 'disk' | 'processes'>, onError: (problem: string) => void): void {
     const path = dotFilePath(processes, FILE_VARIABLE, DEFAULT_FILE);
     if (path === null || disk.statusSync(path)?.isFile !== true) return;
     for (const line of disk.readFileSync(path).latin1Slice().split('\n')) {
-      const words = splitWords(line) ?? [];
-      const problem = words.length === 0 ? null : this.apply(words);
-      if (problem !== null) complain(`.redisclirc: ${problem}`);
+      const args = splitArgs(line) ?? [];
+      const problem = args.length === 0 ? null : this.apply(args);
+      if (problem !== null) onError(`.redisclirc: ${problem}`);
     }
   }
 }

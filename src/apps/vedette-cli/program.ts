@@ -1,12 +1,12 @@
 /** Runs vedette-cli from its command line to its exit status. */
 import { credentialsFromText } from '../../client/credentials.js';
 import { TlsFileError, withTlsFiles } from '../../client/tls-files.js';
-import { withoutPasswords } from '../../base/config/hidden-passwords.js';
+import { withoutPasswords } from '../../base/config/password-redaction.js';
 import { VEDETTE_VERSION } from '../../base/config/version.js';
 import { decodeEscaping } from '../../base/platform/escaped-bytes.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { takesEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
-import { bytesFromText, isWord, splitWords } from '../../base/resp/ascii.js';
+import { supportsEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
+import { bytesFromText, isWord, splitArgs } from '../../base/resp/ascii.js';
 import { runClusterManager } from './cluster/program.js';
 import { CommandRunner, type RunOutcome } from './command-runner.js';
 import { CliError } from './errors.js';
@@ -17,12 +17,12 @@ import { LoginSource } from './logins.js';
 import { evalCommand } from './modes/eval.js';
 import { chosenMode } from './modes/index.js';
 import { parseCommandLine, type CliOptions } from './options.js';
-import { writeOwnText } from './own-text.js';
+import { writeStyledText } from './styled-text.js';
 import { PasswordFileError } from '../../base/config/password-file.js';
 import { readPassword } from './password.js';
 import { Preferences } from './preferences.js';
 import type { FormatOptions } from './reply-format.js';
-import { defaultAuthorityFile, type TlsOptions } from './tls-options.js';
+import { defaultCaFile, type TlsOptions } from './tls-options.js';
 import { USAGE } from './usage.js';
 
 const PASSWORD_WARNING =
@@ -55,7 +55,7 @@ export async function runCli(
 
 /** @throws CliError when a file for TLS cannot be used */
 function platformFor(platform: Platform, { isOn, files }: TlsOptions): Platform {
-  const caFile = defaultAuthorityFile(platform.processes);
+  const caFile = defaultCaFile(platform.processes);
   try {
     return withTlsFiles(platform, isOn || caFile !== undefined ? { caFile, ...files } : null);
   } catch (error) {
@@ -67,7 +67,7 @@ function platformFor(platform: Platform, { isOn, files }: TlsOptions): Platform 
 /** @throws PasswordFileError */
 async function resolveLogins(platform: Platform, terminal: Terminal, options: CliOptions): Promise<void> {
   if (options.warnsOfPassword) terminal.writeError(PASSWORD_WARNING);
-  const typed = options.asksPassword && {
+  const typed = options.promptsForPassword && {
     password: decodeEscaping(await readPassword(terminal)),
     passwordFile: undefined,
   };
@@ -84,15 +84,18 @@ async function run(platform: Platform, terminal: Terminal, options: CliOptions):
   if (options.cluster.subcommand !== null) return await manageCluster(platform, terminal, options);
   const { environment } = platform.processes;
   // Tests set FAKETTY to get the terminal format without a terminal.
-  const isForPerson = terminal.isOutputTerminal || environment.FAKETTY !== undefined;
-  const format: FormatOptions = { ...options, mode: options.output ?? (isForPerson ? 'terminal' : 'raw') };
+  const isHumanReadable = terminal.isOutputTerminal || environment.FAKETTY !== undefined;
+  const format: FormatOptions = {
+    ...options,
+    mode: options.output ?? (isHumanReadable ? 'terminal' : 'raw'),
+  };
   const mode = chosenMode(options.modes);
   if (mode !== null) return await mode({ platform, terminal, options, output: format.mode });
   const isInteractive = options.command.length === 0 && options.modes.scriptPath === null;
   const runner = new CommandRunner(platform, terminal, {
     options,
     format,
-    showsPushes: options.showsPushes ?? isForPerson,
+    showsPushes: options.showsPushes ?? isHumanReadable,
     isInteractive,
   });
   if (options.modes.scriptPath !== null) {
@@ -107,12 +110,12 @@ async function run(platform: Platform, terminal: Terminal, options: CliOptions):
   if (terminal.isInputTerminal) {
     preferences.load(platform, (problem) => terminal.write(`${problem}\n`));
   }
-  const hasEscapeCodes = takesEscapeCodes(terminal, environment);
+  const hasEscapeCodes = supportsEscapeCodes(terminal, environment);
   const lines = terminal.openLines({
     history: history.entries,
     complete: (line) => helpLoader.help?.completions(line) ?? [],
     hint: (line) => (hasEscapeCodes && preferences.showsHints ? (helpLoader.help?.hint(line) ?? '') : ''),
-    isRemembered: (line) => history.isKept(line),
+    isRemembered: (line) => history.shouldStore(line),
   });
   const session = new InteractiveSession({
     platform,
@@ -121,7 +124,7 @@ async function run(platform: Platform, terminal: Terminal, options: CliOptions):
     runner,
     helpLoader,
     preferences,
-    isForTerminal: isForPerson && format.mode !== 'raw',
+    isForTerminal: isHumanReadable && format.mode !== 'raw',
     hasColor: hasEscapeCodes && /xterm/.test(environment.TERM ?? ''),
     onLine: (line) => {
       if (terminal.isInputTerminal) history.add(line);
@@ -132,7 +135,7 @@ async function run(platform: Platform, terminal: Terminal, options: CliOptions):
 
 async function manageCluster(platform: Platform, terminal: Terminal, options: CliOptions): Promise<number> {
   const { cluster, credentials, lastArgumentFromInput } = options;
-  if (lastArgumentFromInput) cluster.words.push(decodeEscaping(await readInput(terminal)));
+  if (lastArgumentFromInput) cluster.subcommandArgs.push(decodeEscaping(await readInput(terminal)));
   return await runClusterManager(platform, terminal, cluster, credentials, options.timeoutMs);
 }
 
@@ -152,12 +155,12 @@ async function runOnce(
   if (options.lastArgumentFromInput) {
     command.push(await readInput(terminal));
   } else if (options.inputTag !== null) {
-    const place = command.indexOf(bytesFromText(options.inputTag));
-    if (place < 0) throw new CliError('Using -X option but stdin tag not match.');
-    command[place] = await readInput(terminal);
+    const position = command.indexOf(bytesFromText(options.inputTag));
+    if (position < 0) throw new CliError('Using -X option but stdin tag not match.');
+    command[position] = await readInput(terminal);
   }
   if (isWord(command[0]!, 'help') || command[0] === '?') {
-    writeOwnText(terminal, platform, await helpText(helpLoader, command.slice(1)));
+    writeStyledText(terminal, platform, await helpText(helpLoader, command.slice(1)));
     return 0;
   }
   // If this first attempt fails, `run` connects again and prints the error. Two attempts would take twice the time of `-t`.
@@ -191,6 +194,6 @@ function readInput(terminal: Terminal): Promise<string> {
 
 /** Unquotes the arguments, each of which must be one quoted string. Returns null if one is not. */
 function unquoteAll(args: readonly string[]): string[] | null {
-  const words = args.map(splitWords);
-  return words.every((found) => found?.length === 1) ? words.flatMap((found) => found ?? []) : null;
+  const parsedArgs = args.map(splitArgs);
+  return parsedArgs.every((found) => found?.length === 1) ? parsedArgs.flatMap((found) => found ?? []) : null;
 }

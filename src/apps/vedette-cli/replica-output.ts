@@ -28,7 +28,7 @@ export async function showStream(
   connection: WireConnection,
   command: readonly string[],
 ): Promise<string> {
-  const say = (text: string): void => terminal.writeError(`${text}\n`);
+  const print = (text: string): void => terminal.writeError(`${text}\n`);
   // redis-cli 7.0 prints the first text for SYNC, 7.2 the second one for PSYNC.
   let kind = isWord(command[0]!, 'sync') ? 'SYNC' : 'Full resync';
   let snapshot;
@@ -36,17 +36,17 @@ export async function showStream(
     const target = { write: (_: Buffer, done: (error: null) => void) => done(null) };
     snapshot = await transferSnapshot(connection, command, target, {
       onPsyncReply: (line) => {
-        say(`PSYNC replied ${line}`);
+        print(`PSYNC replied ${line}`);
         if (!line.startsWith('+CONTINUE')) return;
         kind = 'Partial resync';
-        say(`${kind} with master...`);
+        print(`${kind} with master...`);
       },
       onFrame: (frame) => {
         const what =
           frame.kind === 'mark'
             ? 'bytes of bulk transfer until EOF marker...'
             : `${frame.bytes} bytes of bulk transfer...`;
-        say(`${kind} with master, discarding ${what}`);
+        print(`${kind} with master, discarding ${what}`);
       },
     });
   } catch (error) {
@@ -59,8 +59,8 @@ export async function showStream(
   }
   const hasMark = snapshot?.frame.kind === 'mark';
   const size = hasMark ? ` after ${snapshot!.sizeBytes} bytes` : '';
-  say(`${kind} done${size}. Logging commands from master.`);
-  const stopAcknowledging = hasMark ? acknowledge(timers, connection, say) : () => undefined;
+  print(`${kind} done${size}. Logging commands from master.`);
+  const stopAcknowledging = hasMark ? acknowledge(timers, connection, print) : () => undefined;
   try {
     for (;;) {
       const streamed = await connection.readMessage();
@@ -79,8 +79,8 @@ export async function showStream(
  * Sends acknowledgements until the stream starts, because the master may not know yet that the snapshot is complete.
  * The master does not reply to them.
  */
-function acknowledge(timers: Timers, connection: WireConnection, say: (text: string) => void): () => void {
-  say('sending REPLCONF ACK 0');
+function acknowledge(timers: Timers, connection: WireConnection, print: (text: string) => void): () => void {
+  print('sending REPLCONF ACK 0');
   const send = (): void => connection.send(['REPLCONF', 'ACK', '0']);
   send();
   const timer = timers.every(ACKNOWLEDGE_EVERY_MS, send);

@@ -16,9 +16,9 @@ export type ConnectionSettings = Pick<
 /** @throws CliError when the connection fails */
 export async function connectToServer(
   platform: ConnectionPlatform,
-  place: ServerAddress,
+  target: ServerAddress,
 ): Promise<WireConnection> {
-  const { host, port, socketPath, timeoutMs } = place;
+  const { host, port, socketPath, timeoutMs } = target;
   const address: Address = socketPath === null ? { host, port } : { path: socketPath };
   try {
     return await WireConnection.open(platform, address, timeoutMs);

@@ -5,7 +5,7 @@ import type { Processes } from '../../base/platform/platform.js';
 type Writable<Type> = { -readonly [Name in keyof Type]: Type[Name] };
 
 /** The CA file in VEDETTE_CLIENT_CACERT, which stands for `--tls --cacert FILE` in all commands that connect. */
-export function defaultAuthorityFile({ environment }: Pick<Processes, 'environment'>): string | undefined {
+export function defaultCaFile({ environment }: Pick<Processes, 'environment'>): string | undefined {
   return environment.VEDETTE_CLIENT_CACERT || undefined;
 }
 

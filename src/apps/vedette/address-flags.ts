@@ -14,10 +14,16 @@ import {
   parseMemberName,
   type MemberName,
 } from '../../member/model/member-list.js';
-import { changeLog } from './change-log.js';
-import { bracketed, commonLogin, givenAddresses, LOCAL_HOST, type GivenAddress } from './given-address.js';
+import { changeLog } from './credential-reload-log.js';
+import {
+  bracketed,
+  commonLogin,
+  parseAddressArguments,
+  LOCAL_HOST,
+  type AddressArgument,
+} from './address-argument.js';
 import { isNo, portNumber, SENTINEL_PORT } from './option-values.js';
-import { useDefaultAuthority } from './tls-flags.js';
+import { useDefaultCa } from './tls-flags.js';
 
 interface AddressFlags extends LoginFlags {
   readonly h?: string;
@@ -58,7 +64,8 @@ export function addAddressOptions(
   return addUrlHook(command, platform, () =>
     targets.some((name) => command.getOptionValue(name) !== undefined)
       ? []
-      : (useTyped(command, named, acceptsSentinels) ?? useListed(command, platform, named)),
+      : (useCommandLineAddresses(command, named, acceptsSentinels) ??
+        useEnvironmentMembers(command, platform, named)),
   );
 }
 
@@ -69,16 +76,16 @@ export function addAddressOptions(
 export function addUrlHook(
   command: Command,
   platform: Platform,
-  otherAddresses?: () => GivenAddress[],
+  otherAddresses?: () => AddressArgument[],
 ): Command {
-  const given: GivenAddress[] = [];
+  const given: AddressArgument[] = [];
   for (const name of ADDRESS_OPTIONS)
-    command.on(`option:${name}`, (text: string | null) => pushAll(given, givenAddresses(text ?? '')));
+    command.on(`option:${name}`, (text: string | null) => pushAll(given, parseAddressArguments(text ?? '')));
   return command.hook('preAction', () => {
     const addresses = given.length > 0 ? given : otherAddresses?.();
     if (addresses === undefined) return;
     if (addresses.some(({ hasTls }) => hasTls)) command.setOptionValue('tls', true);
-    useDefaultAuthority(command, platform);
+    useDefaultCa(command, platform);
     if (command.name() === 'restore' && addresses.some(({ database }) => database))
       command.error('error: a restore changes all databases, so its URL must not name one');
     const login = commonLogin(addresses);
@@ -92,16 +99,16 @@ export function membersOf(command: Command): MemberName[] {
 }
 
 /** Null if the command line names nothing. */
-function useTyped(
+function useCommandLineAddresses(
   command: Command,
   named: 'member' | 'sentinel',
   acceptsSentinels: boolean,
-): GivenAddress[] | null {
+): AddressArgument[] | null {
   const { h: host, p: port, u: url } = command.opts<AddressFlags>();
   const texts = [command.args.at(0), url, host && bracketed(host)].filter((text) => text !== undefined);
   if (texts.length === 0 && port === undefined) return null;
   if (texts.length > 1) command.error('error: a member is named twice; leave out -h or -u');
-  const addresses = givenAddresses(texts.at(0) ?? LOCAL_HOST);
+  const addresses = parseAddressArguments(texts.at(0) ?? LOCAL_HOST);
   if (addresses.length === 0) command.error('error: the address is empty');
   const areSentinels =
     acceptsSentinels &&
@@ -122,11 +129,11 @@ function useTyped(
 }
 
 /** Reads the member list from the environment variables, as `vedette serve` does. */
-function useListed(
+function useEnvironmentMembers(
   command: Command,
   { disk, processes }: Platform,
   named: 'member' | 'sentinel',
-): GivenAddress[] {
+): AddressArgument[] {
   const {
     VEDETTE_MEMBERS: list = '',
     VEDETTE_MEMBERS_FILE: file = '',
@@ -135,7 +142,7 @@ function useListed(
     VEDETTE_SHARDS: shards = '',
   } = processes.environment;
   const defaultPort = Number(port) || undefined;
-  const addresses = givenAddresses(
+  const addresses = parseAddressArguments(
     file === '' ? list : readMembersFile(disk, file, defaultPort).names.join(),
   );
   const names = addresses.map(({ address }) => parseMemberName(address, defaultPort));
@@ -154,7 +161,7 @@ function useListed(
 }
 
 /** A password flag takes precedence over a URL. Servers get the login from a sentinel's URL only if they have none. */
-function useLogin(command: Command, platform: Platform, { user, password }: GivenAddress): void {
+function useLogin(command: Command, platform: Platform, { user, password }: AddressArgument): void {
   const flags = command.opts<AddressFlags>();
   const isOnlyForSentinels =
     command.getOptionValue('sentinel') !== undefined &&

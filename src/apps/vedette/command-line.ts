@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { BackupError } from '../../operations/backup/errors.js';
 import { PasswordFileError } from '../../base/config/password-file.js';
 import { TlsFileError } from '../../client/tls-files.js';
-import { withoutPasswords } from '../../base/config/hidden-passwords.js';
+import { withoutPasswords } from '../../base/config/password-redaction.js';
 import { VEDETTE_VERSION } from '../../base/config/version.js';
 import type { Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText } from '../../base/resp/ascii.js';

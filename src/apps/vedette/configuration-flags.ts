@@ -1,6 +1,6 @@
 /** The options with which `vedette up` and `vedette compare` take the user's configuration files. */
 import { InvalidArgumentError, type Command } from 'commander';
-import { asWord } from '../../base/resp/ascii.js';
+import { quoteArg } from '../../base/resp/ascii.js';
 import type { Screen } from './screen.js';
 import { wrap } from './text-layout.js';
 
@@ -24,6 +24,6 @@ export function printNotes(screen: Screen, notes: readonly string[]): void {
 }
 
 function masterName(text: string): string {
-  if (asWord(text) !== text) throw new InvalidArgumentError('It must be ASCII without blanks and quotes.');
+  if (quoteArg(text) !== text) throw new InvalidArgumentError('It must be ASCII without blanks and quotes.');
   return text;
 }

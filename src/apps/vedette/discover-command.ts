@@ -5,7 +5,7 @@ import type { Platform } from '../../base/platform/platform.js';
 import type { Terminal } from '../../base/platform/terminal.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { addAddressOptions } from './address-flags.js';
-import { changeLog } from './change-log.js';
+import { changeLog } from './credential-reload-log.js';
 import { discover, discoverCluster } from './discover.js';
 import { addLoginOptions } from './login-flags.js';
 import {
@@ -21,7 +21,7 @@ import { addTlsOptions, platformFor } from './tls-flags.js';
 import type { HostAndPort } from '../../client/address.js';
 import { HIGHEST_MEMBER_PORT, nameAt } from '../../member/model/member-list.js';
 import { credentialsFromText } from '../../client/credentials.js';
-import { namesInsteadOf } from './master-names.js';
+import { alternativeMasterNames } from './master-names.js';
 import { hasSentinel } from './instance-detection.js';
 
 interface DiscoverFlags extends TargetFlags {
@@ -93,7 +93,7 @@ export function addDiscoverCommand(
       const given = flags.name ?? (platform.processes.environment.VEDETTE_MASTER_NAME || undefined);
       const wanted = given ?? DEFAULT_NAME;
       const login = credentialsFromText(logins.sentinel.username, logins.sentinel.password, true);
-      const others = await namesInsteadOf(machine, wanted, sentinel, login, flags.timeout);
+      const others = await alternativeMasterNames(machine, wanted, sentinel, login, flags.timeout);
       const name = given === undefined && others.length === 1 ? others[0] : wanted;
       if (others.length > 0 && !others.includes(name)) {
         screen.error(`The sentinels monitor ${others.join(', ')}. Choose one with --name.`);

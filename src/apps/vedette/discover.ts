@@ -13,7 +13,7 @@ import { reasonOf } from '../../client/errors.js';
 import { MasterDiscovery, type MasterDiscoveryOptions } from '../../client/master-discovery.js';
 import type { Platform } from '../../base/platform/platform.js';
 import type { Screen } from './screen.js';
-import { untilAskedToEnd } from './signals.js';
+import { untilTerminationSignal } from './signals.js';
 
 export interface DiscoverSettings {
   /** Continue and print each change. */
@@ -117,7 +117,7 @@ async function watch<Master extends ResolvedMaster>(
   presentation: Presentation<Master>,
 ): Promise<void> {
   const { colors } = screen;
-  const tell = (event: string, fields: object, text: string): void => {
+  const printEvent = (event: string, fields: object, text: string): void => {
     const timeMs = platform.clock.nowMs();
     if (screen.isJson) screen.json({ timeMs, event, ...fields });
     else screen.line(`${colors.dim(screen.timeOfDay(timeMs))}  ${text}`);
@@ -125,18 +125,18 @@ async function watch<Master extends ResolvedMaster>(
   discovery.on('master', (master) => {
     if (!presentation.isIncluded(master)) return;
     const text = `${colors.green(formatAddress(master.address))}  (${presentation.origin(master)})`;
-    tell('master', allFields(presentation, master), text);
+    printEvent('master', allFields(presentation, master), text);
   });
   discovery.on('lost', (master, reason) => {
     if (!presentation.isIncluded(master)) return;
     const text = `${colors.red('lost')} ${formatAddress(master.address)}: ${reasonOf(reason)}`;
-    tell('lost', { ...addressFields(master.address), reason: reasonOf(reason) }, text);
+    printEvent('lost', { ...addressFields(master.address), reason: reasonOf(reason) }, text);
   });
   discovery.on('unresolved', (error) => {
-    tell('unresolved', { reason: error.message }, colors.yellow(error.message));
+    printEvent('unresolved', { reason: error.message }, colors.yellow(error.message));
   });
   discovery.start();
-  await untilAskedToEnd(platform);
+  await untilTerminationSignal(platform);
 }
 
 function allFields<Master extends ResolvedMaster>({ fields }: Presentation<Master>, master: Master) {

@@ -58,13 +58,13 @@ export async function serverKind(
     callTimeoutMs: timeoutMs,
   };
   const connection = new ClientConnection(platform, options);
-  const ask = (...sections: string[]): Promise<Reply | Error> =>
+  const request = (...sections: string[]): Promise<Reply | Error> =>
     new Promise((resolve) =>
       connection.ask(['INFO', ...sections], (error, reply) => resolve(error ?? reply)),
     );
-  const first = await ask('server', 'cluster', REVISION_SECTION);
+  const first = await request('server', 'cluster', REVISION_SECTION);
   // Before Redis 7, INFO accepts only one section.
-  const reply = first instanceof ReplyError && first.code === 'ERR' ? await ask() : first;
+  const reply = first instanceof ReplyError && first.code === 'ERR' ? await request() : first;
   connection.close();
   if (isError(reply)) {
     if (REFUSAL.test(reasonOf(reply))) return 'refusing';

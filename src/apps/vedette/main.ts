@@ -1,5 +1,5 @@
 /** The entry point of `vedette`. */
-import { runAsProcess } from './as-process.js';
+import { runAsProcess } from './run-as-process.js';
 import { runVedette } from './program.js';
 
 export function main(): Promise<void> {

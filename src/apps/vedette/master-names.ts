@@ -7,7 +7,7 @@ import { bytesFromText } from '../../base/resp/ascii.js';
 import { printable } from '../../client/reply-text.js';
 
 /** Empty if a sentinel knows the name, or if none lists its masters. The discovery that follows reports their errors. */
-export async function namesInsteadOf(
+export async function alternativeMasterNames(
   platform: ClientPlatform,
   name: string,
   sentinels: readonly HostAndPort[],
@@ -26,13 +26,13 @@ export async function namesInsteadOf(
   const closeAll = (): void => connections.forEach((connection) => connection.close());
   let isKnown = false;
   const namesAt = async (connection: ClientConnection): Promise<string[]> => {
-    const address = await ask(connection, 'GET-MASTER-ADDR-BY-NAME', bytesFromText(name));
+    const address = await request(connection, 'GET-MASTER-ADDR-BY-NAME', bytesFromText(name));
     if (Array.isArray(address)) {
       isKnown = true;
       closeAll();
     }
     // The documented ACL permissions for discovery lack SENTINEL MASTERS, so it is sent only when needed.
-    const masters = address === null ? await ask(connection, 'MASTERS') : null;
+    const masters = address === null ? await request(connection, 'MASTERS') : null;
     return Array.isArray(masters) ? masters.flatMap((master) => fieldsOf(master)?.get('name') ?? []) : [];
   };
   const names = (await Promise.all(connections.map(namesAt))).flat();
@@ -40,7 +40,7 @@ export async function namesInsteadOf(
   return isKnown ? [] : [...new Set(names.map(printable))].sort();
 }
 
-function ask(connection: ClientConnection, ...args: readonly string[]): Promise<Reply | Error> {
+function request(connection: ClientConnection, ...args: readonly string[]): Promise<Reply | Error> {
   return new Promise((resolve) =>
     connection.ask(['SENTINEL', ...args], (error, reply) => resolve(error ?? reply)),
   );

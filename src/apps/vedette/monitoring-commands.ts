@@ -5,7 +5,7 @@ import type { Terminal } from '../../base/platform/terminal.js';
 import { addListenTlsOptions } from './listen-tls.js';
 import { portNumber } from './option-values.js';
 import { Screen } from './screen.js';
-import { addSiteOptions, DEFAULT_PAGE_PORT } from './site-flags.js';
+import { addHttpOptions, DEFAULT_DASHBOARD_PORT } from './http-flags.js';
 import type { LoadFlags } from './status/load.js';
 import type { WatchFlags } from './status/watch.js';
 import { accessFrom, addTargetOptions, type TargetFlags } from './target-flags.js';
@@ -70,9 +70,9 @@ export function addMonitoringCommands(
 
   const watchCommand = program.command('watch').description('serve a dashboard, metrics and health checks');
   addListenTlsOptions(watchCommand);
-  addSiteOptions(
+  addHttpOptions(
     addTargetOptions(watchCommand, platform)
-      .option('--port <port>', 'the HTTP port', portNumber, DEFAULT_PAGE_PORT)
+      .option('--port <port>', 'the HTTP port', portNumber, DEFAULT_DASHBOARD_PORT)
       .option('--show-keys', 'show keys and arguments to anyone who can open the dashboard'),
   ).action(async (_member: unknown, flags: TargetFlags & WatchFlags, command: Command) => {
     const { watch } = await import('./status/watch.js');

@@ -5,32 +5,32 @@ import { parseAddress, type HostAndPort } from '../../client/address.js';
 import { parseMemorySize } from '../../base/config/memory-units.js';
 import { LAST_PORT } from '../topologies/ports/ports.js';
 import { STOCK_NAMES } from '../topologies/stock-programs.js';
-import { givenAddresses } from './given-address.js';
+import { parseAddressArguments } from './address-argument.js';
 
 export const SENTINEL_PORT = 26379;
 export const SERVER_PORT = 6379;
 
 /** The maximum for durations, which is a little less than half of the maximum delay of a Node timer. */
-const LONGEST_TIME_MS = 999_999_999;
+const MAX_DURATION_MS = 999_999_999;
 
 export const ENGINE_NAMES = ['vedette', ...STOCK_NAMES] as const;
 export type EngineName = (typeof ENGINE_NAMES)[number];
 
-export function countFrom(least: number): (text: string) => number {
+export function countFrom(min: number): (text: string) => number {
   return (text) => {
     const count = /^[0-9]{1,9}$/.test(text) ? Number(text) : NaN;
-    if (!(count >= least)) throw new InvalidArgumentError(`It must be a number of at least ${least}.`);
+    if (!(count >= min)) throw new InvalidArgumentError(`It must be a number of at least ${min}.`);
     return count;
   };
 }
 
 /** Parses a time with a unit, or a number of milliseconds. */
-export function millisecondsFrom(leastMs: number): (text: string) => number {
+export function millisecondsFrom(minMs: number): (text: string) => number {
   return (text) => {
     const ms = durationMs(text) ?? (/^[0-9]+$/.test(text) ? Number(text) : NaN);
-    if (ms >= leastMs && ms <= LONGEST_TIME_MS) return ms;
+    if (ms >= minMs && ms <= MAX_DURATION_MS) return ms;
     throw new InvalidArgumentError(
-      `It must be a time such as 3s, or a number of milliseconds, from ${leastMs}ms to 11d.`,
+      `It must be a time such as 3s, or a number of milliseconds, from ${minMs}ms to 11d.`,
     );
   };
 }
@@ -56,8 +56,8 @@ export function portOrFree(text: string): number {
   return portFrom(0, text);
 }
 
-function portFrom(least: number, text: string): number {
-  const port = countFrom(least)(text);
+function portFrom(min: number, text: string): number {
+  const port = countFrom(min)(text);
   if (port > LAST_PORT) throw new InvalidArgumentError(`There are ${LAST_PORT} ports.`);
   return port;
 }
@@ -76,7 +76,7 @@ export function addressesWithPort(
   defaultPort: number,
 ): (text: string, earlier?: readonly HostAndPort[]) => readonly HostAndPort[] {
   return (text, earlier = []) => {
-    const addresses = givenAddresses(text).map(({ address }) => parseAddress(address, defaultPort));
+    const addresses = parseAddressArguments(text).map(({ address }) => parseAddress(address, defaultPort));
     if (addresses.length > 0 && addresses.every((address) => address !== null))
       return [...earlier, ...addresses];
     throw new InvalidArgumentError('It must be host:port, or a URL, or a list of them with commas.');

@@ -3,7 +3,7 @@ import { Option, type Command } from 'commander';
 import type { LoginFlags } from '../vedette-cli/logins.js';
 import type { HostAndPort } from '../../client/address.js';
 import type { LogFormat, LogLevel } from '../../base/log/logger.js';
-import { DEFAULTS, LEAST_REPLICA_LAG_MS, type ProxySettings } from '../../proxy/settings.js';
+import { DEFAULTS, MIN_REPLICA_LAG_MS, type ProxySettings } from '../../proxy/settings.js';
 import { addListenTlsOptions } from './listen-tls.js';
 import { addLoginOptions } from './login-flags.js';
 import {
@@ -15,7 +15,7 @@ import {
   SENTINEL_PORT,
   SERVER_PORT,
 } from './option-values.js';
-import { addSiteOptions, type SiteFlags } from './site-flags.js';
+import { addHttpOptions, type HttpFlags } from './http-flags.js';
 import { addTlsOptions, type TlsFlags } from './tls-flags.js';
 
 export const PROXY_PORT = 6380;
@@ -23,7 +23,7 @@ export const DEFAULT_DIRECTORY = 'vedette-data';
 
 type YesOrNo = 'yes' | 'no';
 
-export interface ProxyFlags extends LoginFlags, TlsFlags, SiteFlags {
+export interface ProxyFlags extends LoginFlags, TlsFlags, HttpFlags {
   readonly members?: string;
   readonly membersFile?: string;
   readonly witness?: string;
@@ -56,7 +56,7 @@ const ONLY_WITH_MEMBERS = /^(witness|dir|ephemeral|metrics-token-file)$/;
 const NOT_WITH_MEMBERS = /^(sentinel.*|name|http-.*|h|p|u)$/;
 
 export function addProxyOptions(command: Command): Command {
-  const yesOrNo = (flag: string, description: string): Option =>
+  const booleanValue = (flag: string, description: string): Option =>
     new Option(`${flag} <yes|no>`, description).choices(['yes', 'no']);
   command
     .option('--members <names>', 'comma-separated members of `vedette serve`, as HOST or HOST:PORT')
@@ -85,7 +85,7 @@ export function addProxyOptions(command: Command): Command {
     .option(
       '--max-replica-lag <time>',
       `the maximum lag of a replica that serves reads (default: ${DEFAULTS.maxReplicaLagMs / 1000}s)`,
-      millisecondsFrom(LEAST_REPLICA_LAG_MS),
+      millisecondsFrom(MIN_REPLICA_LAG_MS),
     )
     .option(
       '--max-wait <time>',
@@ -108,7 +108,7 @@ export function addProxyOptions(command: Command): Command {
       countFrom(1),
     )
     .addOption(
-      yesOrNo(
+      booleanValue(
         '--split-commands',
         'in front of shards, split MGET, MSET, DEL and similar commands by slot, which is not atomic (default: all but MSET)',
       ).conflicts('sentinel'),
@@ -119,13 +119,13 @@ export function addProxyOptions(command: Command): Command {
       millisecondsFrom(0),
     )
     .addOption(
-      yesOrNo(
+      booleanValue(
         '--protected-mode',
         'refuse remote clients while the server has no password (default: yes, or no with --members)',
       ),
     )
     .addOption(
-      yesOrNo(
+      booleanValue(
         '--close-subscribers',
         'disconnect a subscriber that may have missed messages; durable servers ignore no (default: yes)',
       ),
@@ -143,7 +143,7 @@ export function addProxyOptions(command: Command): Command {
       '--metrics-token-file <file>',
       'a file of tokens, one per line, that open only /metrics; or set VEDETTE_METRICS_TOKEN',
     );
-  return addListenTlsOptions(addTlsOptions(addSiteOptions(addLoginOptions(command))));
+  return addListenTlsOptions(addTlsOptions(addHttpOptions(addLoginOptions(command))));
 }
 
 export function clusterOption(description: string): Option {

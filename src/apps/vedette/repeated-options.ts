@@ -4,7 +4,7 @@
  */
 import type { Command } from 'commander';
 
-const NAMING_DATA: ReadonlySet<string> = new Set([
+const DATA_SELECTING_OPTIONS: ReadonlySet<string> = new Set([
   ...['from', 'to', 'to-file', 'until', 'match', 'server', 'name', 'key', 'slot', 'keep', 'out'],
   ...['backup', 'backup-keep', 'dir', 'config', 'sentinel-config', 'members', 'witness'],
 ]);
@@ -14,7 +14,8 @@ const NAMING_DATA: ReadonlySet<string> = new Set([
  */
 export function refuseRepeatedOptions(command: Command): void {
   for (const option of command.options) {
-    if (!NAMING_DATA.has(option.name()) || option.description.includes('may be repeated')) continue;
+    if (!DATA_SELECTING_OPTIONS.has(option.name()) || option.description.includes('may be repeated'))
+      continue;
     let first: string | undefined;
     command.on(`option:${option.name()}`, (value: string) => {
       if ((first ??= value) !== value)

@@ -1,7 +1,7 @@
 /** Runs a shell command with this process's standard streams, and terminates it when this process gets a termination signal. */
 import type { Platform } from '../../base/platform/platform.js';
 import type { ProcessGuard } from '../topologies/process-guard.js';
-import { onAskedToEnd, statusOfSignal } from './signals.js';
+import { onTerminationSignal, statusOfSignal } from './signals.js';
 
 const SHELL = '/bin/sh';
 
@@ -29,7 +29,7 @@ export function runCommand(
       },
     );
     // Ctrl-C reaches the command directly, because it shares the terminal.
-    const stop = onAskedToEnd(platform, (signal) => {
+    const stop = onTerminationSignal(platform, (signal) => {
       if (signal !== 'SIGINT' && child !== null) guard.signalTree(child.pid, signal);
     });
   });

@@ -2,7 +2,7 @@
 import picocolors from 'picocolors';
 import { formatTimestamp } from '../../base/log/timestamp.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { takesEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
+import { supportsEscapeCodes, type Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { wrap } from './text-layout.js';
 
@@ -22,7 +22,7 @@ export class Screen {
     private readonly platform: Pick<Platform, 'clock' | 'processes'>,
     readonly isJson: boolean,
   ) {
-    this.hasEscapeCodes = takesEscapeCodes(terminal, platform.processes.environment);
+    this.hasEscapeCodes = supportsEscapeCodes(terminal, platform.processes.environment);
     this.colors = picocolors.createColors(this.hasEscapeCodes && !isJson);
   }
 

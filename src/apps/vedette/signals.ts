@@ -21,7 +21,7 @@ export function statusOfSignal(signal: NodeJS.Signals): number {
  * script counts as SIGHUP.
  * @param onHangUp handles a real SIGHUP instead, because a service must survive the loss of its terminal and log rotation.
  */
-export function onAskedToEnd(
+export function onTerminationSignal(
   platform: Pick<Platform, 'processes'>,
   callback: (signal: NodeJS.Signals) => void,
   onHangUp = (): void => callback('SIGHUP'),
@@ -37,8 +37,11 @@ export function onAskedToEnd(
 }
 
 /** Resolves at the first termination signal. Later signals have no effect, because they must not interrupt the cleanup. */
-export function untilAskedToEnd(platform: Pick<Platform, 'processes'>, onHangUp?: () => void): Promise<void> {
+export function untilTerminationSignal(
+  platform: Pick<Platform, 'processes'>,
+  onHangUp?: () => void,
+): Promise<void> {
   return new Promise((resolve) => {
-    onAskedToEnd(platform, () => resolve(), onHangUp);
+    onTerminationSignal(platform, () => resolve(), onHangUp);
   });
 }

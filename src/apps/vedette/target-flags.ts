@@ -3,21 +3,21 @@ import { Option, type Command } from 'commander';
 import { LoginSource, type LoginFlags } from '../vedette-cli/logins.js';
 import type { HostAndPort } from '../../client/address.js';
 import { credentialsFromText } from '../../client/credentials.js';
-import type { LoginWords } from '../../operations/monitoring/reading/reading.js';
+import type { LoginArgs } from '../../operations/monitoring/reading/reading.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from '../../operations/monitoring/reading/survey.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { ServeError } from '../../member/model/errors.js';
 import { addressOf, type MemberName } from '../../member/model/member-list.js';
 import type { Report } from '../../member/model/report.js';
-import { changeLog } from './change-log.js';
+import { changeLog } from './credential-reload-log.js';
 import { addAddressOptions, membersOf } from './address-flags.js';
 import { addLoginOptions } from './login-flags.js';
 import { addressesWithPort, millisecondsFrom, SENTINEL_PORT, SERVER_PORT } from './option-values.js';
 import { hasSentinel, serverKind } from './instance-detection.js';
 import { targetOfMembers } from '../../operations/monitoring/reading/member-target.js';
 import { addTlsOptions, platformFor, type TlsFlags } from './tls-flags.js';
-import { typedCommand } from './typed-command.js';
-import type { OrderWords } from '../../operations/monitoring/model/served/command-words.js';
+import { invocationOf } from './command-invocation.js';
+import type { AdminCommandArgs } from '../../operations/monitoring/model/managed/admin-command-steps.js';
 
 export interface TargetFlags extends LoginFlags, TlsFlags {
   readonly sentinel?: readonly HostAndPort[];
@@ -129,9 +129,9 @@ function accessToSeeds(platform: Platform, flags: TargetFlags, seeds: readonly H
     serverCredentials: credentialsFromText(server.username, server.password),
     sentinelCredentials: credentialsFromText(sentinel.username, sentinel.password),
     timeoutMs: flags.timeout,
-    logins: loginWords(flags),
+    logins: loginArgs(flags),
   };
-  return { machine: platformFor(platform, flags, log), target, cli: cliWords(platform, flags) };
+  return { machine: platformFor(platform, flags, log), target, cli: cliArgs(platform, flags) };
 }
 
 /** See {@link accessFrom}. */
@@ -141,12 +141,12 @@ export async function accessToMembers(
   names: readonly MemberName[],
   absentMember: 'fail' | 'show',
 ): Promise<Access> {
-  const cli = cliWords(platform, flags);
-  const { MemberAccess } = await import('./serve/member-access.js');
-  const access = new MemberAccess(platform, flags);
-  const { firstReports } = await import('./serve/first-reports.js');
-  const words = orderWords(platform, flags);
-  const common = { timeoutMs: flags.timeout, logins: loginWords(flags) };
+  const cli = cliArgs(platform, flags);
+  const { MemberClient } = await import('./serve/member-client.js');
+  const access = new MemberClient(platform, flags);
+  const { firstReports } = await import('./serve/member-discovery.js');
+  const args = adminCommandArgs(platform, flags);
+  const common = { timeoutMs: flags.timeout, logins: loginArgs(flags) };
   let reports: Report[];
   try {
     reports = await firstReports(access, names, flags.timeout);
@@ -157,44 +157,44 @@ export async function accessToMembers(
     const target = { ...targetOfMembers(list, access.credentials), ...common };
     return { machine: access.machine, target, cli, absence: error.message };
   }
-  const current = access.keptCurrent(reports);
+  const current = access.autoRefreshing(reports);
   const target = {
-    ...targetOfMembers(reports[0].list, access.credentials, current, words),
+    ...targetOfMembers(reports[0].list, access.credentials, current, args),
     ...common,
-    askMembersLoad: () => access.askForLoad(current()),
+    askMembersLoad: () => access.fetchLoad(current()),
   };
   return { machine: access.machine, target, cli, reports };
 }
 
-function cliWords(platform: Platform, flags: TlsFlags): string[] {
-  return [...typedWords(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
+function cliArgs(platform: Platform, flags: TlsFlags): string[] {
+  return [...typedArgs(platform, 'vedette-cli'), ...tlsOptions(flags, 'key')];
 }
 
-function typedWords(platform: Platform, program: string): string[] {
-  return typedCommand(platform, program).split(/(?<=^npx) /);
+function typedArgs(platform: Platform, program: string): string[] {
+  return invocationOf(platform, program).split(/(?<=^npx) /);
 }
 
 /**
  * A password from the command line is not printed, so vedette-cli prompts for it. vedette-cli reads the environment variable for servers by
  * itself.
  */
-function loginWords(flags: LoginFlags): LoginWords {
-  const wordsOf = (user?: string, password?: string, file?: string): string[] => [
+function loginArgs(flags: LoginFlags): LoginArgs {
+  const argsOf = (user?: string, password?: string, file?: string): string[] => [
     ...(user === undefined ? [] : ['--user', user]),
     ...(file !== undefined ? ['--password-file', file] : password ? ['--askpass'] : []),
   ];
   const { user, password, passwordFile, sentinelUser, sentinelPassword, sentinelPasswordFile } = flags;
-  const server = wordsOf(user, password, passwordFile);
-  const sentinel = wordsOf(sentinelUser, sentinelPassword, sentinelPasswordFile);
+  const server = argsOf(user, password, passwordFile);
+  const sentinel = argsOf(sentinelUser, sentinelPassword, sentinelPasswordFile);
   return { server, sentinel: sentinel.length === 0 ? server : sentinel };
 }
 
 /** The arguments before and after an admin command of `vedette`, so that the operator can paste it. */
-export function orderWords(platform: Platform, flags: LoginFlags & TlsFlags): OrderWords {
-  return { program: typedWords(platform, 'vedette'), options: orderOptions(flags) };
+export function adminCommandArgs(platform: Platform, flags: LoginFlags & TlsFlags): AdminCommandArgs {
+  return { program: typedArgs(platform, 'vedette'), options: adminCommandOptions(flags) };
 }
 
-function orderOptions(flags: LoginFlags & TlsFlags): string[] {
+function adminCommandOptions(flags: LoginFlags & TlsFlags): string[] {
   const { passwordFile } = flags;
   return [
     ...tlsOptions(flags, 'cert-key'),
@@ -209,6 +209,6 @@ function tlsOptions(
 ): string[] {
   if (tls !== true) return [];
   const valued = Object.entries({ cacert, cacertdir, cert, [keyOption]: certKey, sni });
-  const words = valued.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
-  return ['--tls', ...words, ...(insecure ? ['--insecure'] : [])];
+  const args = valued.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+  return ['--tls', ...args, ...(insecure ? ['--insecure'] : [])];
 }

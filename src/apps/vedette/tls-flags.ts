@@ -1,6 +1,6 @@
 /** The TLS options of `vedette discover`. They are those of vedette-cli, except that `--key` is a key of the cluster. */
 import type { Command } from 'commander';
-import { defaultAuthorityFile } from '../vedette-cli/tls-options.js';
+import { defaultCaFile } from '../vedette-cli/tls-options.js';
 import { tlsAdvice, withTlsFiles } from '../../client/tls-files.js';
 import type { ChangeLog } from '../../client/watched-files.js';
 import type { Platform } from '../../base/platform/platform.js';
@@ -29,8 +29,8 @@ export function addTlsOptions(command: Command): Command {
 }
 
 /** Completes the flags of a command that has these options. */
-export function useDefaultAuthority(command: Command, { processes }: Platform): void {
-  const file = defaultAuthorityFile(processes);
+export function useDefaultCa(command: Command, { processes }: Platform): void {
+  const file = defaultCaFile(processes);
   if (file === undefined) return;
   command.setOptionValue('tls', true).setOptionValue('cacert', command.opts<TlsFlags>().cacert ?? file);
 }

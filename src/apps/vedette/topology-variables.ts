@@ -69,19 +69,24 @@ export function withoutInherited(environment: Readonly<Record<string, string | u
  */
 export function redirectedVariables(
   environment: Readonly<Record<string, string | undefined>>,
-  own: Variables,
+  topologyValues: Variables,
 ): Variables {
   const stale = ADDRESS_VARIABLES.filter(
-    (name) => !Object.hasOwn(own, name) && environment[name] !== undefined,
+    (name) => !Object.hasOwn(topologyValues, name) && environment[name] !== undefined,
   );
-  const addresses = ADDRESS_VARIABLES.flatMap((name) => own[name]?.split(',') ?? []);
+  const addresses = ADDRESS_VARIABLES.flatMap((name) => topologyValues[name]?.split(',') ?? []);
   const inherited = environment.REDIS_URL ?? '';
   const [, host = '', port = SERVER_PORT] = /^[^/]*\/\/(?:.*@)?([^:/,?]*)(?::(\d+))?/.exec(inherited) ?? [];
-  const isOwn = addresses.includes(`${host === 'localhost' ? '127.0.0.1' : host}:${port}`);
-  const address = own.VEDETTE_PROXY ?? own.VEDETTE_MASTER ?? `${own.VEDETTE_HOST}:${own.VEDETTE_PORT}`;
+  const isInTopology = addresses.includes(`${host === 'localhost' ? '127.0.0.1' : host}:${port}`);
+  const address =
+    topologyValues.VEDETTE_PROXY ??
+    topologyValues.VEDETTE_MASTER ??
+    `${topologyValues.VEDETTE_HOST}:${topologyValues.VEDETTE_PORT}`;
   return {
     ...Object.fromEntries(stale.map((name) => [name, ''])),
-    REDIS_URL: isOwn ? inherited : urlOf(address, own.VEDETTE_PASSWORD, Object.hasOwn(own, 'VEDETTE_TLS_CA')),
+    REDIS_URL: isInTopology
+      ? inherited
+      : urlOf(address, topologyValues.VEDETTE_PASSWORD, Object.hasOwn(topologyValues, 'VEDETTE_TLS_CA')),
   };
 }
 

@@ -5,7 +5,7 @@ import type { ConfigValues } from './directives/index.js';
 type Ports = Pick<ConfigValues, 'port' | 'tls-port' | 'tls-replication'>;
 
 /** The port that identifies the server in titles, logs and INFO: the plain port, if it is open. */
-export function shownPort(values: Ports): number {
+export function displayPort(values: Ports): number {
   return values.port === 0 ? values['tls-port'] : values.port;
 }
 

@@ -6,7 +6,7 @@
  * with their line numbers, so that their reader can report errors. A line that cannot be accepted ends the start.
  */
 
-import { bytesFromText, splitWords, textFromBytes, toLowerAscii } from '../resp/ascii.js';
+import { bytesFromText, splitArgs, textFromBytes, toLowerAscii } from '../resp/ascii.js';
 import { hasGlobCharacters, matchingPaths } from './include-paths.js';
 import type { ReadableDisk } from './include-paths.js';
 import { textOfReplacedFile } from '../platform/in-place-replacement.js';
@@ -45,10 +45,10 @@ export interface OtherLines {
 
 export interface LoadedLines extends OtherLines {
   /** The last line that sets each directive. */
-  readonly places: ReadonlyMap<DirectiveName, ConfigLine>;
+  readonly locations: ReadonlyMap<DirectiveName, ConfigLine>;
 }
 
-type OnMistake = (mistake: ConfigFileError) => void;
+type OnError = (configError: ConfigFileError) => void;
 
 /** Directives that Redis or Valkey has removed. Files that still have them are accepted. */
 const RETIRED: ReadonlySet<string> = new Set([
@@ -68,7 +68,7 @@ export function loadConfig(
   config: ServerConfig,
   disk: ReadableDisk,
   sources: ConfigSources,
-  onMistake: OnMistake | null = null,
+  onError: OnError | null = null,
 ): LoadedLines {
   config.filePath = sources.path;
   let text = sources.path === null ? '' : readText(disk, sources.path);
@@ -77,9 +77,9 @@ export function loadConfig(
     text += decode(Buffer.from(sources.standardInput, 'latin1'), 'Standard input');
   }
   if (sources.options !== '') text += `\n${sources.options}`;
-  const reader = new ConfigReader(config, disk, onMistake);
+  const reader = new ConfigReader(config, disk, onError);
   reader.readLines(text, sources.path === null ? [] : [disk.absolutePath(sources.path)], null);
-  reader.checkTogether();
+  reader.checkConflicts();
   return reader;
 }
 
@@ -105,18 +105,18 @@ class ConfigReader implements LoadedLines {
   readonly sentinel: ConfigLine[] = [];
   readonly annotations: string[] = [];
   readonly warnings: string[] = [];
-  readonly places = new Map<DirectiveName, ConfigLine>();
+  readonly locations = new Map<DirectiveName, ConfigLine>();
 
   constructor(
     private readonly config: ServerConfig,
     private readonly disk: ReadableDisk,
-    private readonly onMistake: OnMistake | null,
+    private readonly onError: OnError | null,
   ) {}
 
   private refuse(reason: string, line: ConfigFileError['line']): void {
-    const mistake = new ConfigFileError(reason, line);
-    if (this.onMistake === null) throw mistake;
-    this.onMistake(mistake);
+    const configError = new ConfigFileError(reason, line);
+    if (this.onError === null) throw configError;
+    this.onError(configError);
   }
 
   /** Reads the lines of one file. `openFiles` are the files that include it, outermost first. */
@@ -125,39 +125,39 @@ class ConfigReader implements LoadedLines {
       const line = trimLine(rawLine);
       if (line.startsWith(ANNOTATION)) this.annotations.push(line);
       if (line === '' || line.startsWith('#')) return;
-      const place = { text: line, lineNumber: index + 1, includedFrom };
-      const words = splitWords(line);
-      if (words === null) return this.refuse('Unbalanced quotes in configuration line', place);
-      const [first, ...rest] = words;
+      const location = { text: line, lineNumber: index + 1, includedFrom };
+      const args = splitArgs(line);
+      if (args === null) return this.refuse('Unbalanced quotes in configuration line', location);
+      const [first, ...rest] = args;
       if (first === undefined) return;
       if (!isUtf8(line)) {
         const file = bytesFromText(includedFrom ?? 'configuration');
         this.warnings.push(`WARNING: ${file}:${index + 1}: ${NOT_UTF8}`);
       }
-      const refusal = this.readLine({ ...place, words: [toLowerAscii(first), ...rest] }, openFiles);
-      if (refusal !== null) this.refuse(refusal, place);
+      const refusal = this.readLine({ ...location, args: [toLowerAscii(first), ...rest] }, openFiles);
+      if (refusal !== null) this.refuse(refusal, location);
     });
   }
 
   /** Reads one line. Returns the reason if it cannot be accepted. */
   private readLine(line: ConfigLine, openFiles: readonly string[]): string | null {
-    const [name = '', ...words] = line.words;
+    const [name = '', ...args] = line.args;
     const directive = directiveNameOf(name);
     if (directive !== null) {
       this.warnOfOverriddenPassword(directive, line);
-      this.places.set(directive, line);
-      return this.config.configure(name, wordsOfLine(name, words), line.includedFrom !== null);
+      this.locations.set(directive, line);
+      return this.config.configure(name, argsOfLine(name, args), line.includedFrom !== null);
     }
-    if (RETIRED.has(name) && words.length === 1) {
+    if (RETIRED.has(name) && args.length === 1) {
       this.warnings.push(`The directive '${name}' is accepted, but has no effect in this server`);
       return null;
     }
-    if (name === 'include' && words.length === 1) return this.include(words[0] ?? '', openFiles);
-    if (name === 'rename-command' && words.length === 2) {
+    if (name === 'include' && args.length === 1) return this.include(args[0] ?? '', openFiles);
+    if (name === 'rename-command' && args.length === 2) {
       this.renamedCommands.push(line);
       return null;
     }
-    if (name === 'user' && words.length >= 1) {
+    if (name === 'user' && args.length >= 1) {
       this.users.push(line);
       return null;
     }
@@ -171,15 +171,17 @@ class ConfigReader implements LoadedLines {
    * file, and so does ours after CONFIG SET.
    */
   private warnOfOverriddenPassword(name: DirectiveName, line: ConfigLine): void {
-    const earlier = this.places.get(name);
-    if (earlier === undefined || !this.config.isSensitive(name) || earlier.words[1] === line.words[1]) return;
-    const placeOf = ({ includedFrom, lineNumber }: ConfigLine): string =>
+    const earlier = this.locations.get(name);
+    if (earlier === undefined || !this.config.isSensitive(name) || earlier.args[1] === line.args[1]) return;
+    const locationOf = ({ includedFrom, lineNumber }: ConfigLine): string =>
       `${bytesFromText(includedFrom ?? 'configuration')}:${lineNumber}`;
-    this.warnings.push(`WARNING: ${placeOf(line)}: this '${name}' overrides the one at ${placeOf(earlier)}`);
+    this.warnings.push(
+      `WARNING: ${locationOf(line)}: this '${name}' overrides the one at ${locationOf(earlier)}`,
+    );
   }
 
   private readSentinelLine(line: ConfigLine): string | null {
-    if (line.words.length === 1) return null;
+    if (line.args.length === 1) return null;
     if (this.config.mode !== 'sentinel') return 'sentinel directive while not in sentinel mode';
     this.sentinel.push(line);
     return null;
@@ -195,7 +197,7 @@ class ConfigReader implements LoadedLines {
       try {
         text = readText(this.disk, path);
       } catch (error) {
-        if (this.onMistake === null) throw error;
+        if (this.onError === null) throw error;
         if (error instanceof ConfigFileUnreadable) return bytesFromText(error.message);
         if (error instanceof ConfigFileError) return error.reason;
         throw error;
@@ -206,30 +208,33 @@ class ConfigReader implements LoadedLines {
   }
 
   /** The line to name for an error when the configuration is only tested. A real start names no line for these errors, as in Redis. */
-  private placeInTest(name: DirectiveName): ConfigLine | null {
-    return this.onMistake === null ? null : (this.places.get(name) ?? null);
+  private locationForConfigTest(name: DirectiveName): ConfigLine | null {
+    return this.onError === null ? null : (this.locations.get(name) ?? null);
   }
 
   /** Checks that need the complete configuration. */
-  checkTogether(): void {
+  checkConflicts(): void {
     const { config } = this;
     const { logfile, databases } = config.values;
     if (logfile !== '') {
       try {
         this.disk.appendFileSync(textFromBytes(logfile), Buffer.alloc(0));
       } catch (error) {
-        this.refuse(`Can't open the log file: ${systemErrorText(error)}`, this.placeInTest('logfile'));
+        this.refuse(
+          `Can't open the log file: ${systemErrorText(error)}`,
+          this.locationForConfigTest('logfile'),
+        );
       }
     }
     for (const { name, reason } of config.invalidForCluster()) {
-      if (config.values['cluster-enabled']) this.refuse(reason, this.places.get(name) ?? null);
+      if (config.values['cluster-enabled']) this.refuse(reason, this.locations.get(name) ?? null);
       else this.warnings.push(`WARNING: '${name}' could not be used in cluster mode: ${reason}`);
     }
     const conflict = findConflict(config.values);
-    if (conflict !== null) this.refuse(conflict.reason, this.places.get(conflict.name) ?? null);
+    if (conflict !== null) this.refuse(conflict.reason, this.locations.get(conflict.name) ?? null);
     if (!config.values['cluster-enabled']) return;
     if (config.values.replicaof !== null) {
-      this.refuse('replicaof directive not allowed in cluster mode', this.placeInTest('replicaof'));
+      this.refuse('replicaof directive not allowed in cluster mode', this.locationForConfigTest('replicaof'));
     }
     if (databases > 1) {
       this.warnings.push(
@@ -244,9 +249,9 @@ class ConfigReader implements LoadedLines {
  * In a file, a directive with several arguments may have them all in one quoted string (`save "3600 1"`), as in CONFIG SET. An empty
  * argument stays as it is, because it means "none".
  */
-function wordsOfLine(name: string, words: readonly string[]): readonly string[] {
-  const [only = ''] = words;
+function argsOfLine(name: string, args: readonly string[]): readonly string[] {
+  const [only = ''] = args;
   const directive = directiveNameOf(name);
-  if (words.length !== 1 || only === '' || directive === null) return words;
-  return DIRECTIVES[directive].type.severalWords ? (splitWords(only) ?? words) : words;
+  if (args.length !== 1 || only === '' || directive === null) return args;
+  return DIRECTIVES[directive].type.takesMultipleArgs ? (splitArgs(only) ?? args) : args;
 }

@@ -36,15 +36,15 @@ const SENTINEL_ALIASES: Readonly<Record<string, string>> = {
 };
 
 /** The minimum number of arguments in a sentinel's line about a master. `sentinel myid x` has fewer. */
-const MASTER_LINE_WORDS = 4;
+const MIN_MASTER_LINE_ARGS = 4;
 
 /**
  * Returns the option to which a line of redis.conf or sentinel.conf belongs. For a sentinel's line this is the second
  * word and, if the line is about a master, the master's name.
  */
 export function optionOfLine(mode: ConfigMode): OptionOfLine {
-  return (words) => {
-    const [name = '', second, third] = words;
+  return (args) => {
+    const [name = '', second, third] = args;
     const directive = directiveNameOf(name);
     if (directive !== null) return directive;
     if (OTHER_OPTIONS.has(name)) return name;
@@ -52,7 +52,7 @@ export function optionOfLine(mode: ConfigMode): OptionOfLine {
     if (mode !== 'sentinel' || second === undefined) return name;
     const option = toLowerAscii(second);
     const family = `sentinel ${SENTINEL_ALIASES[option] ?? option}`;
-    return words.length < MASTER_LINE_WORDS ? family : `${family} ${third}`;
+    return args.length < MIN_MASTER_LINE_ARGS ? family : `${family} ${third}`;
   };
 }
 

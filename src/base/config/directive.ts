@@ -31,19 +31,19 @@ export interface RewriteLine {
 /** Converts the text of a directive to a value and back. */
 export interface ValueType<Value> {
   /** True for any number of arguments, false for exactly one. In a file, a single argument is split at its spaces. */
-  readonly severalWords: boolean;
+  readonly takesMultipleArgs: boolean;
   /** The value is one word of a fixed list. */
   readonly isChoice?: boolean;
-  parse(words: readonly string[], context: ParseContext<Value>): Parsed<Value>;
+  parse(args: readonly string[], context: ParseContext<Value>): Parsed<Value>;
   /** The reply of CONFIG GET, which `parse` accepts. */
   format(value: Value): string;
   /** Formats the value so that `parse` restores it exactly. Needed by types whose CONFIG GET reply omits a part, as Redis's does. */
-  formatWhole?(value: Value): string;
+  formatComplete?(value: Value): string;
   equals(a: Value, b: Value): boolean;
   /** The arguments of a line that cancels earlier lines. Needed by types whose value can be written as no line at all. */
-  readonly clearingWords?: string;
+  readonly clearingArgs?: string;
   /** Further lines add to the value instead of replacing it. */
-  readonly linesAddUp?: boolean;
+  readonly isCumulative?: boolean;
   /** The text after the name for each line of a rewritten file. An empty list removes the directive from the file. */
   rewrite(value: Value, defaultValue: Value): readonly RewriteLine[];
 }

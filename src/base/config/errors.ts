@@ -2,13 +2,13 @@
 
 import { textFromBytes } from '../resp/ascii.js';
 import { isUtf8 } from './file-text.js';
-import { withoutPasswords } from './hidden-passwords.js';
+import { withoutPasswords } from './password-redaction.js';
 import { REDIS_VERSION } from './version.js';
 
 /** A line of the configuration and its location. */
 export interface ConfigLine {
   /** The arguments of the line, the first one in lower case. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** The line without surrounding spaces. */
   readonly text: string;
   /** Starts at 1. Standard input and the command line continue the numbers of the main file. */
@@ -24,7 +24,7 @@ export class ConfigFileError extends Error {
   constructor(
     /** A byte string, because it may quote the file. */
     readonly reason: string,
-    readonly line: Omit<ConfigLine, 'words'> | null,
+    readonly line: Omit<ConfigLine, 'args'> | null,
   ) {
     super(reason);
   }
@@ -34,16 +34,16 @@ export class ConfigFileError extends Error {
     let report = `\n*** FATAL CONFIG FILE ERROR (Redis ${REDIS_VERSION}) ***\n`;
     if (this.line !== null) {
       const { includedFrom, lineNumber, text } = this.line;
-      const place = includedFrom === null ? '' : ` of '${includedFrom}'`;
-      report += `Reading the configuration file, at line ${lineNumber}${place}\n`;
-      report += `>>> '${withoutPasswords(asTyped(text))}'\n`;
+      const location = includedFrom === null ? '' : ` of '${includedFrom}'`;
+      report += `Reading the configuration file, at line ${lineNumber}${location}\n`;
+      report += `>>> '${withoutPasswords(decodeForDisplay(text))}'\n`;
     }
-    return `${report}${asTyped(this.reason)}\n`;
+    return `${report}${decodeForDisplay(this.reason)}\n`;
   }
 }
 
 /** Decodes bytes of the file for display. Bytes that are not UTF-8 are treated as latin1, which resembles most old encodings. */
-function asTyped(bytes: string): string {
+function decodeForDisplay(bytes: string): string {
   return isUtf8(bytes) ? textFromBytes(bytes) : bytes;
 }
 

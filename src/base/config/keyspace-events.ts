@@ -58,9 +58,9 @@ const BIT_OF_LETTER: ReadonlyMap<string, number> = new Map([
   ...UNSENT_LETTERS,
 ]);
 
-function parse(words: readonly string[]): Parsed<number> {
+function parse(args: readonly string[]): Parsed<number> {
   let bits = 0;
-  for (const letter of words[0] ?? '') {
+  for (const letter of args[0] ?? '') {
     const bit = BIT_OF_LETTER.get(letter);
     if (bit === undefined) return refused("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
     bits |= bit;
@@ -91,11 +91,11 @@ export function keyspaceEvents(traits: Traits = {}): Directive<number> {
     ineffectivePart: (letters) =>
       UNSENT_LETTERS.map(([letter]) => (letters.includes(letter) ? letter : '')).join(''),
     type: {
-      severalWords: false,
+      takesMultipleArgs: false,
       parse,
       // Redis and Valkey do not show `n` next to `A`. A rewritten file keeps `n`, because `A` does not include it.
       format: (bits) => format((bits & ALL) === ALL ? bits & ~KeyspaceEvents.NewKey : bits),
-      formatWhole: format,
+      formatComplete: format,
       equals: (a, b) => a === b,
       rewrite: (bits) => [{ text: `"${format(bits)}"`, force: bits !== 0 }],
     },

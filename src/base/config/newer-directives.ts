@@ -31,9 +31,9 @@ export function withoutNewerValues<Value>(
   values: readonly string[],
   step: string,
 ): Directive<Value> {
-  const parse: typeof type.parse = (words, context) =>
-    values.includes(toLowerAscii(words[0] ?? ''))
-      ? refused(`'${words[0]}' is a value of Valkey 9.2 that this server lacks: ${step}`)
-      : type.parse(words, context);
+  const parse: typeof type.parse = (args, context) =>
+    values.includes(toLowerAscii(args[0] ?? ''))
+      ? refused(`'${args[0]}' is a value of Valkey 9.2 that this server lacks: ${step}`)
+      : type.parse(args, context);
   return { ...directive, type: { ...type, parse } };
 }

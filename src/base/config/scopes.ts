@@ -63,7 +63,7 @@ export const RESERVED_DIRECTIVES: Readonly<Record<string, string>> = {
 } satisfies Ways;
 
 /** A member also overrides these directives, but tolerates them in `--config`, because earlier releases accepted such lines. */
-const OVERRIDDEN: Ways = {
+const OVERRIDDEN_DIRECTIVES: Ways = {
   'replica-refuse-empty-master': '--members',
   'cluster-announce-ip': '--members',
   'cluster-announce-hostname': '--members',
@@ -79,7 +79,7 @@ const OVERRIDDEN: Ways = {
  * Directives that only `--config` may set, because a wrong value cuts a member off or stops failovers, and `--config` reaches one member at
  * a time.
  */
-const ONLY_IN_FILE: readonly DirectiveName[] = [
+const FILE_ONLY_DIRECTIVES: readonly DirectiveName[] = [
   'aof-resume-replication',
   'bind-source-addr',
   'cluster-announce-bus-port',
@@ -99,7 +99,7 @@ const ONLY_IN_FILE: readonly DirectiveName[] = [
   'shutdown-hand-over',
 ];
 
-const OF_MACHINE: readonly DirectiveName[] = [
+const MACHINE_DIRECTIVES: readonly DirectiveName[] = [
   'aof_rewrite_cpulist',
   'bgsave_cpulist',
   'bio_cpulist',
@@ -118,11 +118,11 @@ const OF_MACHINE: readonly DirectiveName[] = [
 
 export function scopeOf(name: DirectiveName): Scope {
   if (wayToChange(name) !== null) return 'member';
-  return OF_MACHINE.includes(name) ? 'machine' : 'group';
+  return MACHINE_DIRECTIVES.includes(name) ? 'machine' : 'group';
 }
 
 /** The flag or directive that changes a directive of the scope `member`; null for other directives. */
 export function wayToChange(name: DirectiveName): string | null {
-  const isOnlyInFile = ONLY_IN_FILE.includes(name) || name.startsWith('tls-');
-  return RESERVED_DIRECTIVES[name] ?? OVERRIDDEN[name] ?? (isOnlyInFile ? '--config' : null);
+  const isOnlyInFile = FILE_ONLY_DIRECTIVES.includes(name) || name.startsWith('tls-');
+  return RESERVED_DIRECTIVES[name] ?? OVERRIDDEN_DIRECTIVES[name] ?? (isOnlyInFile ? '--config' : null);
 }

@@ -26,7 +26,9 @@ export type WorkingDirectory = Pick<Processes, 'workingDirectory' | 'changeDirec
 export type ConfigMode = 'server' | 'sentinel';
 
 /** Applies the values of directives to a component. It sees only the directives that it follows, so it cannot miss a change. */
-export type Follower<Name extends DirectiveName> = (values: Readonly<Pick<ConfigValues, Name>>) => void;
+export type ConfigSubscriber<Name extends DirectiveName> = (
+  values: Readonly<Pick<ConfigValues, Name>>,
+) => void;
 
 /**
  * Applies a change that can fail, such as listening on another port. Called once for each CONFIG SET, with the
@@ -53,13 +55,13 @@ interface NamedDirective {
 
 interface RegisteredApplier {
   readonly names: ReadonlySet<DirectiveName>;
-  readonly takesTime: boolean;
+  readonly isAsync: boolean;
   readonly applier: Applier;
 }
 
-interface RegisteredFollower {
+interface RegisteredSubscriber {
   readonly names: ReadonlySet<DirectiveName>;
-  readonly follower: Follower<DirectiveName>;
+  readonly subscriber: ConfigSubscriber<DirectiveName>;
 }
 
 interface Change {
@@ -95,8 +97,8 @@ function failure(argument: string, reason: string): string {
 }
 
 /** CONFIG SET passes all arguments of a directive in one string, separated by single spaces. */
-function wordsOfValue(directive: Directive<unknown>, value: string): string[] {
-  if (!directive.type.severalWords) return [value];
+function argsOfValue(directive: Directive<unknown>, value: string): string[] {
+  if (!directive.type.takesMultipleArgs) return [value];
   return value === '' ? [] : value.split(' ');
 }
 
@@ -110,7 +112,7 @@ export class ServerConfig {
   private readonly setAtStart = new Set<DirectiveName>();
   /** The values from included files. CONFIG REWRITE does not change those files. */
   private readonly includedValues = new Map<DirectiveName, unknown>();
-  private readonly followers: RegisteredFollower[] = [];
+  private readonly subscribers: RegisteredSubscriber[] = [];
   private readonly appliers: RegisteredApplier[] = [];
   private readonly rewriteSources: (() => readonly OptionLines[])[] = [];
   private readonly rewriteExclusions = new Map<DirectiveName, () => boolean>();
@@ -141,11 +143,11 @@ export class ServerConfig {
    * @param isIncluded true for a line of an included file
    * @returns the reason for a refusal, or null
    */
-  configure(name: string, words: readonly string[], isIncluded = false): string | null {
+  configure(name: string, args: readonly string[], isIncluded = false): string | null {
     const found = BY_NAME.get(toLowerAscii(name));
     if (found === undefined) return 'Bad directive or wrong number of arguments';
-    if (!found.directive.type.severalWords && words.length !== 1) return 'wrong number of arguments';
-    const parsed = this.parse(found, words, { atStart: true, repeated: this.setAtStart.has(found.name) });
+    if (!found.directive.type.takesMultipleArgs && args.length !== 1) return 'wrong number of arguments';
+    const parsed = this.parse(found, args, { atStart: true, repeated: this.setAtStart.has(found.name) });
     if ('refusal' in parsed) return parsed.refusal;
     this.settable[found.name] = parsed.value;
     this.setAtStart.add(found.name);
@@ -162,9 +164,9 @@ export class ServerConfig {
   }
 
   /** Calls `subscriber` now, and once after each CONFIG SET that changes any of these directives. */
-  follow<Name extends DirectiveName>(names: readonly Name[], follower: Follower<Name>): void {
-    this.followers.push({ names: new Set(names), follower });
-    follower(this.values);
+  follow<Name extends DirectiveName>(names: readonly Name[], subscriber: ConfigSubscriber<Name>): void {
+    this.subscribers.push({ names: new Set(names), subscriber });
+    subscriber(this.values);
   }
 
   /**
@@ -175,14 +177,14 @@ export class ServerConfig {
   applyWith(
     names: readonly DirectiveName[],
     applier: Applier,
-    options: { readonly takesTime?: boolean } = {},
+    options: { readonly isAsync?: boolean } = {},
   ): void {
-    this.appliers.push({ names: new Set(names), takesTime: options.takesTime ?? false, applier });
+    this.appliers.push({ names: new Set(names), isAsync: options.isAsync ?? false, applier });
   }
 
   /** Whether CONFIG SET of these directives may finish after {@link set} has returned. */
-  mayTakeTime(names: readonly string[]): boolean {
-    const slow = this.appliers.filter(({ takesTime }) => takesTime);
+  mayBeAsync(names: readonly string[]): boolean {
+    const slow = this.appliers.filter(({ isAsync }) => isAsync);
     return names.some((name) => {
       const directive = directiveNameOf(name);
       return directive !== null && slow.some((each) => each.names.has(directive));
@@ -195,7 +197,7 @@ export class ServerConfig {
   }
 
   /** While `isOutdated`, a rewritten file gives the directive its default value. */
-  leaveOutOfRewrites(name: DirectiveName, isOutdated: () => boolean): void {
+  excludeFromRewrites(name: DirectiveName, isOutdated: () => boolean): void {
     this.rewriteExclusions.set(name, isOutdated);
   }
 
@@ -219,9 +221,9 @@ export class ServerConfig {
   }
 
   /** The text with which CONFIG SET restores the current value. CONFIG GET may show less. */
-  wholeText(name: DirectiveName): string {
+  completeText(name: DirectiveName): string {
     const { type }: Directive<unknown> = DIRECTIVES[name];
-    return type.formatWhole?.(this.settable[name]) ?? type.format(this.settable[name]);
+    return type.formatComplete?.(this.settable[name]) ?? type.format(this.settable[name]);
   }
 
   /** The directives that included files have set. */
@@ -239,7 +241,7 @@ export class ServerConfig {
   parseValue(name: string, value: string): Parsed<unknown> {
     const found = BY_NAME.get(toLowerAscii(name));
     if (found === undefined) return { refusal: 'unknown directive' };
-    return this.parse(found, wordsOfValue(found.directive, value), { atStart: false, repeated: false });
+    return this.parse(found, argsOfValue(found.directive, value), { atStart: false, repeated: false });
   }
 
   /** Whether logs must not show the directive's value. */
@@ -270,7 +272,7 @@ export class ServerConfig {
     const changes: Change[] = [];
     for (const { found, value } of targets) {
       const { name, foundAs } = found;
-      const parsed = this.parse(found, wordsOfValue(found.directive, value), {
+      const parsed = this.parse(found, argsOfValue(found.directive, value), {
         atStart: false,
         repeated: false,
       });
@@ -295,7 +297,7 @@ export class ServerConfig {
     this.applyAll(changes, (problem, culprit) => {
       if (problem === null) {
         this.finishSet(() => {
-          this.notifyFollowers(changes);
+          this.notifySubscribers(changes);
           done(null);
         });
         return;
@@ -377,11 +379,9 @@ export class ServerConfig {
     const hasChanged = !type.equals(this.includedValues.get(name), value);
     // A copy of a password would override its next edit in the included file.
     if (sensitive === true && !hasChanged) return [];
-    const needsClearing = type.linesAddUp === true || (hasChanged && lines.length === 0);
+    const needsClearing = type.isCumulative === true || (hasChanged && lines.length === 0);
     return [
-      ...(needsClearing && type.clearingWords !== undefined
-        ? [{ text: type.clearingWords, force: true }]
-        : []),
+      ...(needsClearing && type.clearingArgs !== undefined ? [{ text: type.clearingArgs, force: true }] : []),
       ...lines.map(({ text, force }) => ({ text, force: force || hasChanged })),
     ];
   }
@@ -392,7 +392,7 @@ export class ServerConfig {
 
   private parse(
     { name, directive }: NamedDirective,
-    words: readonly string[],
+    args: readonly string[],
     origin: Pick<ParseContext<unknown>, 'atStart' | 'repeated'>,
   ): Parsed<unknown> {
     const context: ParseContext<unknown> = {
@@ -400,7 +400,7 @@ export class ServerConfig {
       present: this.settable[name],
       changeDirectory: (path) => this.enterDirectory(path),
     };
-    return directive.type.parse(words, context);
+    return directive.type.parse(args, context);
   }
 
   private enterDirectory(path: string): Parsed<string> {
@@ -456,18 +456,18 @@ export class ServerConfig {
         done(null, '');
         return;
       }
-      const own = changes.filter(({ name }) => entry.names.has(name));
-      entry.applier(new Set(own.map(({ name }) => name)), (problem) => {
+      const applierChanges = changes.filter(({ name }) => entry.names.has(name));
+      entry.applier(new Set(applierChanges.map(({ name }) => name)), (problem) => {
         if (problem === null) next(index + 1);
-        else done(problem, own[0]?.foundAs ?? '');
+        else done(problem, applierChanges[0]?.foundAs ?? '');
       });
     };
     next(0);
   }
 
-  private notifyFollowers(changes: readonly Change[]): void {
-    for (const { names, follower } of this.followers) {
-      if (changes.some(({ name }) => names.has(name))) follower(this.values);
+  private notifySubscribers(changes: readonly Change[]): void {
+    for (const { names, subscriber } of this.subscribers) {
+      if (changes.some(({ name }) => names.has(name))) subscriber(this.values);
     }
   }
 

@@ -3,7 +3,7 @@
  * limits, percentiles, signal options, OOM scores, the working directory.
  */
 
-import { asWord, isWord, quoteBytes, toLowerAscii } from '../resp/ascii.js';
+import { quoteArg, isWord, quoteBytes, toLowerAscii } from '../resp/ascii.js';
 import { parseDouble } from '../resp/numbers.js';
 import { accepted, refused } from './directive.js';
 import type { Directive, ParseContext, Parsed, RewriteLine, Traits } from './directive.js';
@@ -22,8 +22,8 @@ function equalLists<Item>(a: readonly Item[], b: readonly Item[]): boolean {
 }
 
 /** A single empty argument means no arguments. */
-function withoutEmpty(words: readonly string[]): readonly string[] {
-  return words.length === 1 && words[0] === '' ? [] : words;
+function withoutEmpty(args: readonly string[]): readonly string[] {
+  return args.length === 1 && args[0] === '' ? [] : args;
 }
 
 /** Saves when at least `changes` keys changed within `seconds`. */
@@ -41,12 +41,12 @@ export function savePoints(
     given: readonly string[],
     context: ParseContext<readonly SavePoint[]>,
   ): Parsed<readonly SavePoint[]> => {
-    const words = withoutEmpty(given);
-    const points: SavePoint[] = context.repeated && words.length > 0 ? [...context.present] : [];
-    if (words.length % 2 !== 0) return refused('Invalid save parameters');
-    for (let i = 0; i < words.length; i += 2) {
-      const seconds = parseLenientInteger(words[i] ?? '');
-      const changes = parseLenientInteger(words[i + 1] ?? '');
+    const args = withoutEmpty(given);
+    const points: SavePoint[] = context.repeated && args.length > 0 ? [...context.present] : [];
+    if (args.length % 2 !== 0) return refused('Invalid save parameters');
+    for (let i = 0; i < args.length; i += 2) {
+      const seconds = parseLenientInteger(args[i] ?? '');
+      const changes = parseLenientInteger(args[i + 1] ?? '');
       if (!(seconds >= 1) || !(changes >= 0)) return refused('Invalid save parameters');
       // An included file may repeat a point that a rewritten file has copied from it.
       if (context.repeated && points.some((each) => each.seconds === seconds && each.changes === changes)) {
@@ -61,12 +61,12 @@ export function savePoints(
     ...traits,
     defaultValue,
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format: (points) => points.map(line).join(' '),
       equals: (a, b) => equalLists(a.map(line), b.map(line)),
-      clearingWords: '""',
-      linesAddUp: true,
+      clearingArgs: '""',
+      isCumulative: true,
       // Always written, because without a line the defaults would apply at the next start.
       rewrite: (points) =>
         points.length === 0
@@ -76,7 +76,7 @@ export function savePoints(
   };
 }
 
-const MOST_BIND_ADDRESSES = 16;
+const MAX_BIND_ADDRESSES = 16;
 
 /** The addresses to listen on. An address with a leading `-` may be missing on this machine. */
 export function bindAddresses(
@@ -87,16 +87,16 @@ export function bindAddresses(
     ...traits,
     defaultValue,
     type: {
-      severalWords: true,
-      parse: (words) => {
-        if (words.length > MOST_BIND_ADDRESSES) return refused('Too many bind addresses specified.');
+      takesMultipleArgs: true,
+      parse: (args) => {
+        if (args.length > MAX_BIND_ADDRESSES) return refused('Too many bind addresses specified.');
         // A single argument in a file is split again, so quotes would not keep an address with spaces together.
-        if (words.some((word) => /[\0- "']/.test(word))) return refused('Invalid bind address');
-        return accepted([...withoutEmpty(words)]);
+        if (args.some((word) => /[\0- "']/.test(word))) return refused('Invalid bind address');
+        return accepted([...withoutEmpty(args)]);
       },
       format: (addresses) => addresses.join(' '),
       equals: equalLists,
-      clearingWords: defaultValue.join(' '),
+      clearingArgs: defaultValue.join(' '),
       rewrite: (addresses, initial) =>
         equalLists(addresses, initial)
           ? []
@@ -113,9 +113,9 @@ export interface MasterAddress {
 
 /** `<host> <port>`, or `no one`. */
 export function masterAddress(traits: Traits = {}): Directive<MasterAddress | null> {
-  const parse = (words: readonly string[]): Parsed<MasterAddress | null> => {
-    const [host = '', portText = ''] = words;
-    if (words.length !== 2) return refused('wrong number of arguments');
+  const parse = (args: readonly string[]): Parsed<MasterAddress | null> => {
+    const [host = '', portText = ''] = args;
+    if (args.length !== 2) return refused('wrong number of arguments');
     if (isWord(host, 'no') && isWord(portText, 'one')) return accepted(null);
     const port = parseLenientInteger(portText);
     if (!(port >= 0 && port <= 65535)) return refused('Invalid master port');
@@ -127,13 +127,13 @@ export function masterAddress(traits: Traits = {}): Directive<MasterAddress | nu
     ...traits,
     defaultValue: null,
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format,
       equals: (a, b) => format(a) === format(b),
-      clearingWords: 'no one',
+      clearingArgs: 'no one',
       rewrite: (address) =>
-        address === null ? [] : [{ text: `${asWord(address.host)} ${address.port}`, force: true }],
+        address === null ? [] : [{ text: `${quoteArg(address.host)} ${address.port}`, force: true }],
     },
   };
 }
@@ -141,10 +141,10 @@ export function masterAddress(traits: Traits = {}): Directive<MasterAddress | nu
 /** `<host> <port> ...` */
 export function serverAddresses(traits: Traits = {}): Directive<readonly MasterAddress[]> {
   const parse = (all: readonly string[]): Parsed<readonly MasterAddress[]> => {
-    const words = withoutEmpty(all);
-    if (words.length % 2 !== 0) return refused('wrong number of arguments');
-    const addresses = words.flatMap((host, at) =>
-      at % 2 === 0 ? { host, port: parseLenientInteger(words[at + 1]) } : [],
+    const args = withoutEmpty(all);
+    if (args.length % 2 !== 0) return refused('wrong number of arguments');
+    const addresses = args.flatMap((host, at) =>
+      at % 2 === 0 ? { host, port: parseLenientInteger(args[at + 1]) } : [],
     );
     if (addresses.some(({ host }) => /[\0- "']/.test(host))) return refused('Invalid host');
     return addresses.every(({ port }) => port > 0 && port <= 65535)
@@ -157,11 +157,11 @@ export function serverAddresses(traits: Traits = {}): Directive<readonly MasterA
     ...traits,
     defaultValue: [],
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format,
       equals: (a, b) => format(a) === format(b),
-      clearingWords: '""',
+      clearingArgs: '""',
       rewrite: (addresses) => (addresses.length === 0 ? [] : [{ text: format(addresses), force: true }]),
     },
   };
@@ -191,18 +191,18 @@ export function outputBufferLimits(
   traits: Traits = {},
 ): Directive<OutputBufferLimits> {
   const parse = (
-    words: readonly string[],
+    args: readonly string[],
     context: ParseContext<OutputBufferLimits>,
   ): Parsed<OutputBufferLimits> => {
-    if (words.length % 4 !== 0) return refused('Wrong number of arguments in buffer limit configuration.');
+    if (args.length % 4 !== 0) return refused('Wrong number of arguments in buffer limit configuration.');
     const limits = { ...context.present };
-    for (let i = 0; i < words.length; i += 4) {
-      const clientClass = clientClassOf(words[i] ?? '');
+    for (let i = 0; i < args.length; i += 4) {
+      const clientClass = clientClassOf(args[i] ?? '');
       if (clientClass === null)
         return refused('Invalid client class specified in buffer limit configuration.');
-      const hardBytes = parseMemorySize(words[i + 1] ?? '');
-      const softBytes = parseMemorySize(words[i + 2] ?? '');
-      const softSeconds = parseLenientInteger(words[i + 3] ?? '');
+      const hardBytes = parseMemorySize(args[i + 1] ?? '');
+      const softBytes = parseMemorySize(args[i + 2] ?? '');
+      const softSeconds = parseLenientInteger(args[i + 3] ?? '');
       if (!Number.isSafeInteger(hardBytes) || !Number.isSafeInteger(softBytes) || !(softSeconds >= 0)) {
         return refused('Error in hard, soft or soft_seconds setting in buffer limit configuration.');
       }
@@ -216,7 +216,7 @@ export function outputBufferLimits(
     ...traits,
     defaultValue,
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format: (limits) =>
         CLIENT_CLASSES.map((name) => {
@@ -241,9 +241,9 @@ export function percentiles(
   defaultValue: readonly number[],
   traits: Traits = {},
 ): Directive<readonly number[]> {
-  const parse = (words: readonly string[]): Parsed<readonly number[]> => {
+  const parse = (args: readonly string[]): Parsed<readonly number[]> => {
     const values: number[] = [];
-    for (const word of withoutEmpty(words)) {
+    for (const word of withoutEmpty(args)) {
       const value = parseDouble(word);
       if (Number.isNaN(value)) return refused('Invalid latency-tracking-info-percentiles parameters');
       if (value < 0 || value > 100) {
@@ -259,7 +259,7 @@ export function percentiles(
     ...traits,
     defaultValue,
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format,
       equals: equalLists,
@@ -283,11 +283,11 @@ export const SHUTDOWN_OPTIONS: readonly ShutdownOption[] = [
 
 /** The shutdown options of a signal: any of those of SHUTDOWN. `default` means no option. */
 export function shutdownOptions(traits: Traits = {}): Directive<readonly ShutdownOption[]> {
-  const parse = (words: readonly string[]): Parsed<readonly ShutdownOption[]> => {
+  const parse = (args: readonly string[]): Parsed<readonly ShutdownOption[]> => {
     const known = ['default', ...SHUTDOWN_OPTIONS];
-    const recognised = words.every((word) => known.some((option) => isWord(word, option)));
-    if (words.length === 0 || !recognised) return notOneOf(known);
-    const chosen = SHUTDOWN_OPTIONS.filter((option) => words.some((word) => isWord(word, option)));
+    const recognised = args.every((word) => known.some((option) => isWord(word, option)));
+    if (args.length === 0 || !recognised) return notOneOf(known);
+    const chosen = SHUTDOWN_OPTIONS.filter((option) => args.some((word) => isWord(word, option)));
     if (chosen.includes('save') && chosen.includes('nosave')) {
       return refused("shutdown options SAVE and NOSAVE can't be used simultaneously");
     }
@@ -299,7 +299,7 @@ export function shutdownOptions(traits: Traits = {}): Directive<readonly Shutdow
     ...traits,
     defaultValue: [],
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format,
       equals: equalLists,
@@ -314,15 +314,15 @@ export function someOf(
   defaultValue: string,
   traits: Traits = {},
 ): Directive<string> {
-  const parse = (words: readonly string[]): Parsed<string> =>
-    words.length > 0 && words.every((word) => known.includes(toLowerAscii(word)))
-      ? accepted(toLowerAscii(words.join(' ')))
+  const parse = (args: readonly string[]): Parsed<string> =>
+    args.length > 0 && args.every((word) => known.includes(toLowerAscii(word)))
+      ? accepted(toLowerAscii(args.join(' ')))
       : notOneOf(known);
   return {
     ...traits,
     defaultValue,
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format: (value) => value,
       equals: (a, b) => a === b,
@@ -336,9 +336,9 @@ export function oomScores(
   defaultValue: readonly number[],
   traits: Traits = {},
 ): Directive<readonly number[]> {
-  const parse = (words: readonly string[]): Parsed<readonly number[]> => {
-    if (words.length !== defaultValue.length) return refused('wrong number of arguments');
-    const values = words.map(parseLenientInteger);
+  const parse = (args: readonly string[]): Parsed<readonly number[]> => {
+    if (args.length !== defaultValue.length) return refused('wrong number of arguments');
+    const values = args.map(parseLenientInteger);
     return values.every((value) => value >= -2000 && value <= 2000)
       ? accepted(values)
       : refused('Invalid oom-score-adj-values, elements must be between -2000 and 2000.');
@@ -348,7 +348,7 @@ export function oomScores(
     ...traits,
     defaultValue,
     type: {
-      severalWords: true,
+      takesMultipleArgs: true,
       parse,
       format,
       equals: equalLists,
@@ -366,8 +366,8 @@ export function workingDirectory(traits: Traits = {}): Directive<string> {
     ...traits,
     defaultValue: '',
     type: {
-      severalWords: false,
-      parse: (words, context) => context.changeDirectory(words[0] ?? ''),
+      takesMultipleArgs: false,
+      parse: (args, context) => context.changeDirectory(args[0] ?? ''),
       format: (path) => path,
       equals: (a, b) => a === b,
       rewrite: (path): RewriteLine[] => (path === '' ? [] : [{ text: quoteBytes(path), force: true }]),

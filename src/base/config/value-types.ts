@@ -43,8 +43,8 @@ function oneLine<Value>(format: (value: Value) => string): ValueType<Value>['rew
 /** `yes` or `no`. */
 export function yesNo(defaultValue: boolean, traits: Traits = {}): Directive<boolean> {
   const format = (value: boolean): string => (value ? 'yes' : 'no');
-  const parse = (words: readonly string[]): Parsed<boolean> => {
-    const word = words[0] ?? '';
+  const parse = (args: readonly string[]): Parsed<boolean> => {
+    const word = args[0] ?? '';
     if (isWord(word, 'yes')) return accepted(true);
     if (isWord(word, 'no')) return accepted(false);
     return refused("argument must be 'yes' or 'no'");
@@ -52,7 +52,7 @@ export function yesNo(defaultValue: boolean, traits: Traits = {}): Directive<boo
   return {
     ...traits,
     defaultValue,
-    type: { severalWords: false, parse, format, equals: same, rewrite: oneLine(format) },
+    type: { takesMultipleArgs: false, parse, format, equals: same, rewrite: oneLine(format) },
   };
 }
 
@@ -63,7 +63,7 @@ interface NumberOptions extends Traits, Range {
   /** Values within min..max but outside of this range are moved to its nearest end. */
   readonly clamp?: Range;
   /** At start a value above `max` is lowered to it, because the files of older servers may have one. */
-  readonly lowersAtStart?: boolean;
+  readonly clampsAtStart?: boolean;
 }
 
 function numeric(
@@ -73,11 +73,11 @@ function numeric(
   format: (value: number) => string,
   formatInFile: (value: number) => string = format,
 ): Directive<number> {
-  const { default: defaultValue, min, max, clamp, rangeReason, lowersAtStart = false, ...traits } = options;
-  const parse = (words: readonly string[], { atStart }: ParseContext<number>): Parsed<number> => {
-    const value = read(words[0] ?? '');
+  const { default: defaultValue, min, max, clamp, rangeReason, clampsAtStart = false, ...traits } = options;
+  const parse = (args: readonly string[], { atStart }: ParseContext<number>): Parsed<number> => {
+    const value = read(args[0] ?? '');
     if (Number.isNaN(value)) return refused(refusal);
-    if (value > max && atStart && lowersAtStart) return accepted(max);
+    if (value > max && atStart && clampsAtStart) return accepted(max);
     if (value < min || value > max) {
       const range = `argument must be between ${format(min)} and ${format(max)} inclusive`;
       return refused(rangeReason === undefined ? range : `${range}: ${rangeReason}`);
@@ -87,7 +87,7 @@ function numeric(
   return {
     ...traits,
     defaultValue,
-    type: { severalWords: false, parse, format, equals: same, rewrite: oneLine(formatInFile) },
+    type: { takesMultipleArgs: false, parse, format, equals: same, rewrite: oneLine(formatInFile) },
   };
 }
 
@@ -116,8 +116,8 @@ export interface MemoryOrPercent {
 
 /** A size in bytes with an optional unit, or a percentage up to 100. */
 export function memoryOrPercent(defaultBytes: number, traits: Traits = {}): Directive<MemoryOrPercent> {
-  const parse = (words: readonly string[]): Parsed<MemoryOrPercent> => {
-    const word = words[0] ?? '';
+  const parse = (args: readonly string[]): Parsed<MemoryOrPercent> => {
+    const word = args[0] ?? '';
     const bytes = parseMemorySize(word);
     if (Number.isSafeInteger(bytes)) return accepted({ unit: 'bytes', amount: bytes });
     const percent = word.endsWith('%') ? parseSafeInteger(word.slice(0, -1)) : NaN;
@@ -131,7 +131,7 @@ export function memoryOrPercent(defaultBytes: number, traits: Traits = {}): Dire
     ...traits,
     defaultValue: { unit: 'bytes', amount: defaultBytes },
     type: {
-      severalWords: false,
+      takesMultipleArgs: false,
       parse,
       format: (value) => (value.unit === 'percent' ? `${value.amount}%` : String(value.amount)),
       equals,
@@ -163,8 +163,8 @@ export function optionalText(options: TextOptions = {}): Directive<string> {
 
 function textDirective(options: TextOptions, emptyMeansUnset: boolean): Directive<string> {
   const { default: defaultValue = '', check, ...traits } = options;
-  const parse = (words: readonly string[], { atStart }: ParseContext<string>): Parsed<string> => {
-    const value = words[0] ?? '';
+  const parse = (args: readonly string[], { atStart }: ParseContext<string>): Parsed<string> => {
+    const value = args[0] ?? '';
     const refusal = check?.(value) ?? (atStart ? null : traits.clusterCheck?.(value)) ?? null;
     return refusal === null ? accepted(value) : refused(refusal);
   };
@@ -174,29 +174,29 @@ function textDirective(options: TextOptions, emptyMeansUnset: boolean): Directiv
     ...traits,
     defaultValue,
     type: {
-      severalWords: false,
+      takesMultipleArgs: false,
       parse,
       format: (value) => value,
       equals: same,
       rewrite,
-      clearingWords: '""',
+      clearingArgs: '""',
     },
   };
 }
 
 /** Redis's error for a word that is not in the list. */
-export function notOneOf(words: readonly string[]): { readonly refusal: string } {
-  return refused(`argument(s) must be one of the following: ${words.join(', ')}`);
+export function notOneOf(args: readonly string[]): { readonly refusal: string } {
+  return refused(`argument(s) must be one of the following: ${args.join(', ')}`);
 }
 
 /** One of several words. `synonyms` are accepted as well and map to one of them. */
 export function choice<const Word extends string>(
-  words: readonly Word[],
+  args: readonly Word[],
   defaultValue: NoInfer<Word>,
   traits: Traits & { readonly synonyms?: Readonly<Record<string, NoInfer<Word>>> } = {},
 ): Directive<Word> {
   const { synonyms = {}, ...rest } = traits;
-  const meanings = new Map<string, Word>(words.map((word) => [word, word]));
+  const meanings = new Map<string, Word>(args.map((word) => [word, word]));
   for (const [synonym, word] of Object.entries(synonyms)) meanings.set(synonym, word);
   const parse = (given: readonly string[]): Parsed<Word> => {
     const meaning = given.length === 1 ? meanings.get(toLowerAscii(given[0] ?? '')) : undefined;
@@ -206,7 +206,7 @@ export function choice<const Word extends string>(
     ...rest,
     defaultValue,
     type: {
-      severalWords: false,
+      takesMultipleArgs: false,
       isChoice: true,
       parse,
       format: (value) => value,

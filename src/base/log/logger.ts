@@ -11,13 +11,13 @@ import { LogDestination, type LogFormat, type RoleCharacter } from './destinatio
 import { LEVEL_NUMBERS, type LineLevel, type LogLevel } from './levels.js';
 import { oneLine } from './one-line.js';
 import type { TimestampFormat } from './timestamp.js';
-import { withoutUserData } from './user-data.js';
+import { withoutUserData } from './user-data-redaction.js';
 
 export type { LogFormat, RoleCharacter } from './destination.js';
 export type { LineLevel, LogLevel } from './levels.js';
 
 /** A longer text is cut, because it may quote megabytes that a peer has sent. */
-const LONGEST_TEXT = 16 * 1024;
+const MAX_TEXT_LENGTH = 16 * 1024;
 
 /** Additional data of a line. It appears only with `log-format json`. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;
@@ -132,8 +132,8 @@ export class ServerLog implements Logger {
 
   /** Redis's format keeps the bytes, except for control characters. JSON needs Unicode text. */
   private message(given: string): string {
-    const whole = this.hidesUserData ? withoutUserData(given) : given;
-    const text = whole.length > LONGEST_TEXT ? `${whole.slice(0, LONGEST_TEXT)}...` : whole;
+    const fullText = this.hidesUserData ? withoutUserData(given) : given;
+    const text = fullText.length > MAX_TEXT_LENGTH ? `${fullText.slice(0, MAX_TEXT_LENGTH)}...` : fullText;
     const bytes = hasOnlyBytes(text) ? text : bytesFromText(text);
     return this.destination.format === 'json' ? textFromBytes(bytes) : oneLine(bytes);
   }

@@ -1,7 +1,14 @@
 /** Collects the frames of a shared link, and writes them together. */
 import type { Knobs } from '../platform/knobs.js';
 import type { Connection } from '../platform/platform.js';
-import { allocateBytes, copyBytes, hasView, NO_BYTES, withView, writeLatin1 } from '../resp/byte-ranges.js';
+import {
+  allocateBytes,
+  copyBytes,
+  hasView,
+  NO_BYTES,
+  withView,
+  writeLatin1,
+} from '../resp/buffer-operations.js';
 import { Frame, HEADER_BYTES, writeHeader } from './frames.js';
 
 const FIRST_CAPACITY_BYTES = 4096;
@@ -19,7 +26,7 @@ export class FrameWriter {
   private buffer = NO_BYTES;
   private capacity = 0;
   /** The buffer that the connection owns until its output has drained. */
-  private lent = NO_BYTES;
+  private inFlightBuffer = NO_BYTES;
   /** Output beyond this size is written without waiting for the end of the turn. */
   private readonly batchBytes: number;
   private readonly shortDataBytes: number;
@@ -81,9 +88,9 @@ export class FrameWriter {
     if (written === length) return;
     connection.write(buffer.subarray(written, length));
     if (connection.bufferedBytes === 0) return;
-    this.buffer = this.lent;
-    this.capacity = this.lent.length;
-    this.lent = buffer;
+    this.buffer = this.inFlightBuffer;
+    this.capacity = this.inFlightBuffer.length;
+    this.inFlightBuffer = buffer;
   }
 
   /** Writes a frame header, and returns the offset of the payload. */

@@ -3,7 +3,7 @@
  * size (three), in network order. Only `Open` and `Data` have a payload, of that size.
  */
 import { DEFAULT_KNOBS } from '../platform/knobs.js';
-import { allocateBytes, copyBytes, viewOf } from '../resp/byte-ranges.js';
+import { allocateBytes, copyBytes, viewOf } from '../resp/buffer-operations.js';
 
 export const enum Frame {
   /** Sent only by the side that opened the link. The payload is the address of its client. */
@@ -25,13 +25,13 @@ export const enum Frame {
 export const FRAME_VERSION = 2;
 
 export const HEADER_BYTES = 8;
-const LONGEST_DATA_BYTES = DEFAULT_KNOBS.linkFrameBytes;
+const MAX_DATA_BYTES = DEFAULT_KNOBS.linkFrameBytes;
 export const POSITION_MASK = 0xffffff;
-export const LONGEST_ADDRESS_BYTES = 128;
+export const MAX_ADDRESS_BYTES = 128;
 /** A connection number is never reused on a link. This maximum is still a small integer for V8. */
-export const LAST_NUMBER = 2 ** 30 - 1;
+export const MAX_CONNECTION_NUMBER = 2 ** 30 - 1;
 /** The maximum to which the window of a connection can grow. */
-export const LARGEST_WINDOW_BYTES = 4 * 1024 * 1024;
+export const MAX_WINDOW_BYTES = 4 * 1024 * 1024;
 
 export function writeHeader(target: Buffer, at: number, number: number, kind: Frame, size: number): void {
   const view = viewOf(target);
@@ -82,21 +82,21 @@ export class FrameReader {
         at = Math.min(end, start + this.missingBytes);
         this.missingBytes -= at - start;
         if (this.address === null) this.handler.onDataFrame(this.number, chunk, start, at);
-        else this.takeAddress(this.address + chunk.latin1Slice(start, at));
+        else this.readAddress(this.address + chunk.latin1Slice(start, at));
       } else if (this.headerBytes === 0 && at + HEADER_BYTES <= end) {
-        this.takeHeader(chunk, at);
+        this.readHeader(chunk, at);
         at += HEADER_BYTES;
       } else {
         const length = Math.min(end - at, HEADER_BYTES - this.headerBytes);
         copyBytes(chunk, at, this.header, this.headerBytes, length);
         at += length;
         this.headerBytes = (this.headerBytes + length) % HEADER_BYTES;
-        if (this.headerBytes === 0) this.takeHeader(this.header, 0);
+        if (this.headerBytes === 0) this.readHeader(this.header, 0);
       }
     }
   }
 
-  private takeHeader(bytes: Buffer, at: number): void {
+  private readHeader(bytes: Buffer, at: number): void {
     const view = viewOf(bytes);
     const number = view.getInt32(at);
     const word = view.getInt32(at + 4);
@@ -104,7 +104,7 @@ export class FrameReader {
     const size = word & 0xffffff;
     if (number === 0 && kind === Frame.Probe && size === 0) {
       this.handler.onProbeFrame();
-    } else if (number < 1 || number > LAST_NUMBER || !isValid(kind, size)) {
+    } else if (number < 1 || number > MAX_CONNECTION_NUMBER || !isValid(kind, size)) {
       this.stop();
       this.handler.onInvalidFrame(`a frame has the number ${number}, the kind ${kind} and the size ${size}`);
     } else if (kind === Frame.Credit) {
@@ -123,7 +123,7 @@ export class FrameReader {
     }
   }
 
-  private takeAddress(address: string): void {
+  private readAddress(address: string): void {
     this.address = this.missingBytes > 0 ? address : null;
     if (this.missingBytes === 0) this.handler.onOpenFrame(this.number, address);
   }
@@ -132,11 +132,11 @@ export class FrameReader {
 function isValid(kind: Frame, size: number): boolean {
   switch (kind) {
     case Frame.Data:
-      return size > 0 && size <= LONGEST_DATA_BYTES;
+      return size > 0 && size <= MAX_DATA_BYTES;
     case Frame.Open:
-      return size > 0 && size <= LONGEST_ADDRESS_BYTES;
+      return size > 0 && size <= MAX_ADDRESS_BYTES;
     case Frame.Credit:
-      return size > 0 && size <= LARGEST_WINDOW_BYTES;
+      return size > 0 && size <= MAX_WINDOW_BYTES;
     case Frame.Close:
     case Frame.ClientEnd:
       return size === 0;

@@ -1,5 +1,5 @@
 /** Buffers the input of a paused virtual connection. The connection's window limits the amount. */
-import { allocateBytes } from '../resp/byte-ranges.js';
+import { allocateBytes } from '../resp/buffer-operations.js';
 
 /** Short pieces share a block, because an object for each would take many times their size. */
 const BLOCK_BYTES = 16 * 1024;

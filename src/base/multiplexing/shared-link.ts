@@ -4,8 +4,8 @@
  */
 import { knobsOf, type Knobs } from '../platform/knobs.js';
 import type { Connection, ConnectionHandler, Platform, Timer } from '../platform/platform.js';
-import { allocateBytes, copyBytes, withView } from '../resp/byte-ranges.js';
-import { LAST_NUMBER, LONGEST_ADDRESS_BYTES, type FrameHandler } from './frames.js';
+import { allocateBytes, copyBytes, withView } from '../resp/buffer-operations.js';
+import { MAX_CONNECTION_NUMBER, MAX_ADDRESS_BYTES, type FrameHandler } from './frames.js';
 import type { MemoryAccount } from './inbox.js';
 import { Subflow, SUBFLOW_COUNT } from './subflow.js';
 import { VirtualConnection } from './virtual-connection.js';
@@ -14,16 +14,16 @@ import { VirtualConnection } from './virtual-connection.js';
  * The limit for unsent output. Frames without data are never refused, so this much accumulates only for a peer that sends but does not
  * read.
  */
-const MOST_UNSENT_BYTES = 16 * 1024 * 1024;
+const MAX_UNSENT_BYTES = 16 * 1024 * 1024;
 /** Input shorter than this is copied into a buffer with cached views, because creating a view takes longer than the copy. */
 const COPIED_INPUT_BYTES = 1024;
 /**
  * A process that exits closes all subflows. After the first one closes, the others get this long to deliver their last frames, which may
  * say why it exited.
  */
-const LAST_FRAMES_MS = 100;
+const CLOSE_GRACE_MS = 100;
 /** How often the side that accepted an additional subflow acknowledges that its input arrives. */
-const ACKNOWLEDGEMENT_MS = 500;
+const ACK_INTERVAL_MS = 500;
 const ADDRESS = /^(?:[0-9.]+|\[[\w:.%-]+\]):[0-9]{1,5}$/;
 
 type Ends = Pick<Connection, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
@@ -60,7 +60,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   private readonly input = allocateBytes(COPIED_INPUT_BYTES);
   private readonly inputViews = new Array<Buffer | undefined>(COPIED_INPUT_BYTES);
   /** The cached addresses of both ends, because a closed socket no longer knows them, and a virtual connection may outlive it. */
-  private knownEnds: Ends | null = null;
+  private cachedAddresses: Ends | null = null;
 
   /** The link writes nothing before {@link start}. @param memory counts the input of paused connections */
   constructor(
@@ -96,17 +96,17 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   }
 
   get isExhausted(): boolean {
-    return this.lastNumber === LAST_NUMBER;
+    return this.lastNumber === MAX_CONNECTION_NUMBER;
   }
 
   get ends(): Ends {
-    return this.knownEnds ?? this.connection;
+    return this.cachedAddresses ?? this.connection;
   }
 
   /** Called when both sides have agreed to switch to frames. */
   start(): void {
     const { remoteAddress, remotePort, localAddress, localPort } = this.connection;
-    this.knownEnds = { remoteAddress, remotePort, localAddress, localPort };
+    this.cachedAddresses = { remoteAddress, remotePort, localAddress, localPort };
     this.connection.readInLargeChunks?.();
     this.first.writer.isHeld = false;
     this.settle();
@@ -129,7 +129,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   open(address: string, handler: ConnectionHandler): VirtualConnection {
     const connection = this.add(++this.lastNumber);
     connection.handler = handler;
-    this.first.writer.open(connection.number, address.slice(0, LONGEST_ADDRESS_BYTES));
+    this.first.writer.open(connection.number, address.slice(0, MAX_ADDRESS_BYTES));
     this.scheduleFlush();
     this.unestablished.push(connection);
     this.scheduleSettling();
@@ -144,7 +144,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   flush(): void {
     const { subflows } = this;
     this.isFlushScheduled = false;
-    this.batch = (this.batch + 1) & LAST_NUMBER;
+    this.batch = (this.batch + 1) & MAX_CONNECTION_NUMBER;
     for (let i = 0; i < subflows.length; i++) subflows[i].writer.flush();
   }
 
@@ -170,7 +170,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     subflow.reader.read(chunk);
     if (subflow !== this.first && !this.opensConnections) this.acknowledge(subflow);
     this.rotate();
-    if (this.first.writer.length > MOST_UNSENT_BYTES) this.onInvalidFrame('the peer does not read');
+    if (this.first.writer.length > MAX_UNSENT_BYTES) this.onInvalidFrame('the peer does not read');
   }
 
   onDrain(): void {
@@ -192,7 +192,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
     if (this.isClosed) return;
     subflow.hasEnded = true;
     if (this.subflows.every(({ hasEnded }) => hasEnded)) this.onClose(error);
-    else this.ending ??= this.platform.timers.after(LAST_FRAMES_MS, () => this.onClose(error));
+    else this.ending ??= this.platform.timers.after(CLOSE_GRACE_MS, () => this.onClose(error));
   }
 
   // The handlers for the peer's frames. Frames for a connection that this side has already closed were in flight, and are dropped.
@@ -303,7 +303,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
       if (rotation.size === 0) continue;
       for (const connection of rotation) {
         rotation.delete(connection);
-        if (connection.takeTurn()) continue;
+        if (connection.sendNextFrame()) continue;
         this.awaitTurn(connection);
         if (rotation.has(connection)) break;
       }
@@ -313,7 +313,7 @@ export class SharedLink implements ConnectionHandler, FrameHandler {
   /** Acknowledges any input, not only probes, because a probe may be queued behind many bytes. */
   private acknowledge(subflow: Subflow): void {
     const nowMs = this.platform.clock.monotonicMs();
-    if (nowMs - subflow.acknowledgedAtMs < ACKNOWLEDGEMENT_MS) return;
+    if (nowMs - subflow.acknowledgedAtMs < ACK_INTERVAL_MS) return;
     subflow.acknowledgedAtMs = nowMs;
     this.probe(subflow);
   }

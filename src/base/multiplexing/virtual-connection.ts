@@ -5,8 +5,8 @@
  * that its owner has consumed. So the link itself is always read, and a paused connection blocks no other.
  */
 import type { Connection, ConnectionHandler } from '../platform/platform.js';
-import { EarlyInput } from './early-input.js';
-import { LARGEST_WINDOW_BYTES, POSITION_MASK } from './frames.js';
+import { ReorderBuffer } from './reorder-buffer.js';
+import { MAX_WINDOW_BYTES, POSITION_MASK } from './frames.js';
 import { Inbox } from './inbox.js';
 import type { SharedLink } from './shared-link.js';
 import { subflowIndexFor, type Subflow } from './subflow.js';
@@ -15,7 +15,7 @@ import { subflowIndexFor, type Subflow } from './subflow.js';
  * A window grows only if half of it has arrived within this time, because its bytes queue in the kernel ahead of the frames of other
  * connections.
  */
-const GROWTH_MS = 50;
+const WINDOW_GROWTH_MS = 50;
 
 /** The handler until the owner has set its own. */
 export const NO_OWNER: ConnectionHandler = {
@@ -61,14 +61,14 @@ export class VirtualConnection implements Connection {
   private windowBytes: number;
   /** The credit that the peer has, and the input that the owner has consumed since the last credit. */
   private allowedBytes: number;
-  private takenBytes = 0;
-  private firstTakenAtMs = 0;
+  private consumedBytes = 0;
+  private firstConsumedAtMs = 0;
   private isPaused = false;
   private inbox: Inbox | null = null;
   /** The subflow that brings the next input, and the position of that input. */
   private inputIndex = 0;
   private inputPosition = 0;
-  private early: EarlyInput | null = null;
+  private reorderBuffer: ReorderBuffer | null = null;
 
   /** @param shownAddress see {@link Connection.shownAddress} */
   constructor(
@@ -197,26 +197,27 @@ export class VirtualConnection implements Connection {
     this.allowedBytes -= end - start;
     this.isKnownToPeer = true;
     if (this.allowedBytes < 0) return 'has sent more than its credit';
-    const run = this.early?.lastOf(subflowIndex);
+    const run = this.reorderBuffer?.lastOf(subflowIndex);
     if (run !== undefined) {
       run.bytes.append(bytes, start, end);
       return null;
     }
     if (subflowIndex !== this.inputIndex) return 'has sent data without their position';
     this.receive(bytes, start, end);
-    if (this.early !== null) this.takeEarlyInput();
+    if (this.reorderBuffer !== null) this.deliverReordered();
     return null;
   }
 
   /** Returns false if too much input is out of order. */
   onPositionFrame(subflowIndex: number, position: number): boolean {
-    if (!(this.early ??= new EarlyInput(this.link.memory)).begin(subflowIndex, position)) return false;
-    this.takeEarlyInput();
+    if (!(this.reorderBuffer ??= new ReorderBuffer(this.link.memory)).begin(subflowIndex, position))
+      return false;
+    this.deliverReordered();
     return true;
   }
 
   onCloseFrame(subflowIndex: number): void {
-    const run = this.early?.lastOf(subflowIndex);
+    const run = this.reorderBuffer?.lastOf(subflowIndex);
     if (run === undefined) this.onPeerGone(null);
     else run.endsWithClose = true;
   }
@@ -226,7 +227,7 @@ export class VirtualConnection implements Connection {
     this.creditBytes += bytes;
     this.isKnownToPeer = true;
     if (this.bufferedBytes > 0) this.link.awaitTurn(this);
-    return this.creditBytes <= LARGEST_WINDOW_BYTES;
+    return this.creditBytes <= MAX_WINDOW_BYTES;
   }
 
   /** @param error null if the peer has closed this connection */
@@ -240,7 +241,7 @@ export class VirtualConnection implements Connection {
   }
 
   /** Sends one frame of the waiting output. Returns false if the link has no room for it. */
-  takeTurn(): boolean {
+  sendNextFrame(): boolean {
     if (this.bufferedBytes === 0) return true;
     const bytes = this.queue[this.queueIndex];
     const sent = this.sendFrame(bytes, this.queueOffset, bytes.length);
@@ -275,7 +276,7 @@ export class VirtualConnection implements Connection {
     const { batch } = this.link;
     if (this.bufferedBytes === 0 && batch !== this.burstBatch) this.burstBytes = 0;
     if (length <= this.link.knobs.linkShortDataBytes && this.burstBytes === 0) return;
-    this.burstBytes = Math.min(this.burstBytes + length, LARGEST_WINDOW_BYTES);
+    this.burstBytes = Math.min(this.burstBytes + length, MAX_WINDOW_BYTES);
     this.burstBatch = batch;
     this.link.writtenLongBytes += length;
   }
@@ -289,37 +290,37 @@ export class VirtualConnection implements Connection {
     else this.deliver(this.link.viewOfInput(bytes, start, end));
   }
 
-  private takeEarlyInput(): void {
-    for (let run; (run = this.early?.take(this.inputPosition)) !== undefined;) {
+  private deliverReordered(): void {
+    for (let run; (run = this.reorderBuffer?.take(this.inputPosition)) !== undefined;) {
       this.inputIndex = run.subflowIndex;
       for (let bytes; (bytes = run.bytes.take()) !== null;) this.receive(bytes, 0, bytes.length);
       if (run.endsWithClose) this.onPeerGone(null);
     }
-    if (this.early?.isEmpty === true) this.early = null;
+    if (this.reorderBuffer?.isEmpty === true) this.reorderBuffer = null;
   }
 
   private deliver(chunk: Buffer): void {
-    if (this.takenBytes === 0) this.firstTakenAtMs = this.link.platform.clock.monotonicMs();
-    this.takenBytes += chunk.length;
+    if (this.consumedBytes === 0) this.firstConsumedAtMs = this.link.platform.clock.monotonicMs();
+    this.consumedBytes += chunk.length;
     this.handler.onData(chunk);
-    if (this.phase !== Phase.Open || 2 * this.takenBytes < this.windowBytes) return;
+    if (this.phase !== Phase.Open || 2 * this.consumedBytes < this.windowBytes) return;
     this.returnCredit();
     this.link.scheduleFlush();
   }
 
   /** A window grows when half of it is used up between two credits, because the sender would have to wait soon. */
   private returnCredit(): void {
-    const { windowBytes, takenBytes } = this;
+    const { windowBytes, consumedBytes } = this;
     const mayGrow =
-      2 * takenBytes >= windowBytes &&
-      windowBytes < LARGEST_WINDOW_BYTES &&
+      2 * consumedBytes >= windowBytes &&
+      windowBytes < MAX_WINDOW_BYTES &&
       !this.isPaused &&
-      this.link.platform.clock.monotonicMs() - this.firstTakenAtMs < GROWTH_MS;
+      this.link.platform.clock.monotonicMs() - this.firstConsumedAtMs < WINDOW_GROWTH_MS;
     const grownBytes = mayGrow && this.link.reserveWindow(windowBytes) ? windowBytes : 0;
     this.windowBytes += grownBytes;
-    this.allowedBytes += takenBytes + grownBytes;
-    this.takenBytes = 0;
-    this.link.first.writer.credit(this.number, takenBytes + grownBytes);
+    this.allowedBytes += consumedBytes + grownBytes;
+    this.consumedBytes = 0;
+    this.link.first.writer.credit(this.number, consumedBytes + grownBytes);
   }
 
   private enqueue(bytes: Buffer, sentBytes: number): void {
@@ -346,7 +347,7 @@ export class VirtualConnection implements Connection {
     const length = Math.min(end - start, this.creditBytes, this.link.knobs.linkFrameBytes);
     if (length === 0 || !writer.makeRoom(length)) return 0;
     // Credit that is sent along with data costs no extra write.
-    if (8 * this.takenBytes >= this.windowBytes) this.returnCredit();
+    if (8 * this.consumedBytes >= this.windowBytes) this.returnCredit();
     this.creditBytes -= length;
     if (subflow !== this.subflow) writer.position(this.number, this.sentPosition);
     this.subflow = subflow;
@@ -366,8 +367,8 @@ export class VirtualConnection implements Connection {
   private leaveLink(): void {
     this.queue = [];
     this.bufferedBytes = this.queueIndex = 0;
-    this.early?.clear();
-    this.early = null;
+    this.reorderBuffer?.clear();
+    this.reorderBuffer = null;
     this.link.remove(this, this.windowBytes - this.link.knobs.linkFirstWindowBytes);
   }
 

@@ -26,7 +26,7 @@ export interface HostProcess {
   /** Reads standard input up to its end. */
   readStandardInput(): Buffer;
   /** Locks the directory of this file until the process exits. Only a real process can. */
-  lockFolder?(path: string): 'locked' | 'taken' | 'unsupported';
+  lockDirectory?(path: string): 'locked' | 'taken' | 'unsupported';
   /** Sets this process's name in `ps`. */
   setTitle(title: string): void;
   /** Calls back with an uncaught error. The process must end afterwards. */

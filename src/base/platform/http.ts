@@ -27,7 +27,7 @@ export interface HttpOptions {
   /** Called for each connection, so that it gets a renewed certificate; null without TLS. */
   readonly tls: (() => TlsServerSettings) | null;
   /** Beyond this number the oldest connection is closed, so that a health check always finds room. Default: no limit. */
-  readonly mostConnections?: number;
+  readonly maxConnections?: number;
 }
 
 export interface HttpListener {

@@ -62,6 +62,6 @@ export function isWildcard(host: string): boolean {
 }
 
 /** Whether a connection to this host stays on the machine that opens it. */
-export function leadsToOwnMachine(host: string): boolean {
+export function isLocalMachineHost(host: string): boolean {
   return isLoopbackHost(host) || isWildcard(host);
 }

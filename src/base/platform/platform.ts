@@ -234,7 +234,7 @@ export interface Network {
   /**
    * Resolves a host name to a numeric address without blocking. A numeric address is returned unchanged. The callback is never called
    * before `resolve` has returned. A name that has resolved before keeps its last address while its lookups fail or take long
-   * (host-names.ts).
+   * (dns-cache.ts).
    */
   resolve(host: string, callback: ResolveCallback): Resolution;
   /** Sets the address book. Only the top-level network of a process has this method. */
@@ -307,7 +307,7 @@ export interface FileHandle {
    * As {@link sync}, but later writes do not wait for it. All other operations do. A platform without it keeps the order of all
    * operations.
    */
-  syncAside?(callback: (error: NodeJS.ErrnoException | null) => void): void;
+  syncConcurrently?(callback: (error: NodeJS.ErrnoException | null) => void): void;
   /** Truncates the file. A position beyond the new end moves to the end. */
   truncate(sizeBytes: number, callback: (error: NodeJS.ErrnoException | null) => void): void;
   close(callback: (error: NodeJS.ErrnoException | null) => void): void;
@@ -447,7 +447,7 @@ export interface Watchdog {
   setDigests(digest: number, family: number): void;
   leave(): void;
   /** Marks the start or end of work that may take any time, and needs only heartbeats. Work with a description takes precedence. */
-  setPulsing(isPulsing: boolean): void;
+  setHeartbeating(isHeartbeating: boolean): void;
   close(): void;
 }
 
@@ -460,7 +460,7 @@ export interface WatchdogOptions {
   /**
    * The absolute path of the heartbeat file. While any work lasts, the line `number elapsedMs` is written to it five times in each period.
    */
-  readonly pulsePath: string;
+  readonly heartbeatPath: string;
   readonly periodMs: number;
   readonly onError: (error: Error) => void;
 }

@@ -7,13 +7,13 @@ export function searchPath({
   operatingSystem,
 }: Pick<Platform['processes'], 'environment' | 'operatingSystem'>): string[] {
   const separator = operatingSystem.startsWith('Windows') ? ';' : ':';
-  return (environment.PATH ?? '').split(separator).filter((folder) => folder !== '');
+  return (environment.PATH ?? '').split(separator).filter((directory) => directory !== '');
 }
 
 /** Like a shell, this finds nothing in a directory that the user may not enter, or in a path that is not a directory. */
-export function hasProgram(disk: Platform['disk'], folder: string, name: string): boolean {
+export function hasProgram(disk: Platform['disk'], directory: string, name: string): boolean {
   try {
-    return ['', '.exe'].some((suffix) => disk.statusSync(`${folder}/${name}${suffix}`)?.isFile === true);
+    return ['', '.exe'].some((suffix) => disk.statusSync(`${directory}/${name}${suffix}`)?.isFile === true);
   } catch (error) {
     if (isSystemError(error)) return false;
     throw error;

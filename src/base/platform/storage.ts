@@ -3,7 +3,7 @@ import type { Platform } from './platform.js';
 
 /** For files with data or secrets, which other users must not read. */
 export const PRIVATE_FILE_MODE = 0o600;
-export const PRIVATE_FOLDER_MODE = 0o700;
+export const PRIVATE_DIRECTORY_MODE = 0o700;
 
 /** The platform of the commands for backups. */
 export interface StoragePlatform extends Platform {
@@ -11,7 +11,7 @@ export interface StoragePlatform extends Platform {
 }
 
 export interface StorageAccess {
-  folder(path: string): Storage;
+  directory(path: string): Storage;
   /**
    * Opens a bucket. AWS's SDK is loaded only on first use.
    * @param ending once it is aborted, a failing bucket gets only a few more seconds
@@ -29,7 +29,7 @@ export interface StorageAccess {
   /** Follows symbolic links. The path of a missing file stays as it is. @throws the system's error */
   realPath(path: string): Promise<string>;
   /** Changes the owner of a file that root has written to the owner of a directory. */
-  giveToOwnerOf(folder: string, path: string): Promise<void>;
+  chownToOwnerOf(directory: string, path: string): Promise<void>;
 }
 
 /** Encrypts or decrypts files in the format of age, with bounded memory. */
@@ -61,7 +61,7 @@ export interface Storage {
    * @param after exclusive lower bound of the names
    * @param through inclusive upper bound of the names
    */
-  list(folder: string, after?: string, through?: string): Promise<string[]>;
+  list(directory: string, after?: string, through?: string): Promise<string[]>;
   /** The caller may keep the buffers. A range ends early at the end of the object. */
   read(name: string, range?: ByteRange): AsyncIterable<Buffer>;
   /**
@@ -69,7 +69,7 @@ export interface Storage {
    * @param isExclusiveName no other writer stores different bytes under this name, so a storage without conditional writes need not check
    * first
    */
-  create(name: string, bytes: Buffer, isOwnName?: boolean): Promise<boolean>;
+  create(name: string, bytes: Buffer, isExclusiveName?: boolean): Promise<boolean>;
   /**
    * Stores an object of any size durably, with bounded memory. If `bytes` throws, nothing is stored.
    * @param expectedBytes a rough size
@@ -80,7 +80,7 @@ export interface Storage {
   /** Whether a removal has left the bytes in the storage, as an old version. */
   keepsVersions?(): boolean;
   /** Frees the space of unfinished uploads into a directory that are older than a time, or whose writer is known to have exited. */
-  removeAbandoned(folder: string, beforeMs: number): Promise<void>;
+  removeAbandoned(directory: string, beforeMs: number): Promise<void>;
 }
 
 export const UNLISTED = '*';

@@ -57,7 +57,7 @@ export function codeOf(error: unknown): string {
 }
 
 /** A handler of rejections that turns the expected errors into null. */
-export function unless(...codes: readonly string[]): (error: unknown) => null {
+export function ignoringErrors(...codes: readonly string[]): (error: unknown) => null {
   return (error) => {
     if (codes.includes(codeOf(error))) return null;
     throw error;

@@ -70,7 +70,7 @@ export interface LineSource {
  * Whether standard output may get escape codes for colors and cursor movements. False for a pipe or a file, for a terminal
  * that does not support them, and if NO_COLOR is set (https://no-color.org).
  */
-export function takesEscapeCodes(
+export function supportsEscapeCodes(
   terminal: Pick<Terminal, 'isOutputTerminal'>,
   environment: Readonly<Record<string, string | undefined>>,
 ): boolean {

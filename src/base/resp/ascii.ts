@@ -17,12 +17,12 @@ const NOT_ASCII = /[^\0-\x7f]/;
 const WIDE_CHARACTER = /[^\0-\xff]/;
 
 /** A limit, because V8 aborts the process when an array grows to a few times this length. */
-const MOST_WORDS = 2 ** 24;
+const MAX_SPLIT_ARGS = 2 ** 24;
 
 /** Strings longer than this are quoted in a buffer. */
-const LONGEST_JOINED = 1024;
+const MAX_CONCATENATED_LENGTH = 1024;
 /** The length of `\xHH`. */
-const LONGEST_QUOTED_BYTE = 4;
+const MAX_QUOTED_BYTE_LENGTH = 4;
 
 /** Converts A-Z to lower case. Returns the same string if nothing changes. */
 export function toLowerAscii(text: string): string {
@@ -97,20 +97,20 @@ export function textFromBytes(bytes: string): string {
  * \t, \a, \b or \xHH.
  */
 export function quoteBytes(bytes: string): string {
-  if (bytes.length > LONGEST_JOINED) return quoteLongBytes(bytes);
+  if (bytes.length > MAX_CONCATENATED_LENGTH) return quoteLongBytes(bytes);
   let out = '"';
   for (let i = 0; i < bytes.length; i++) out += quotedByte(bytes.charCodeAt(i));
   return out + '"';
 }
 
 /** Formats bytes as one argument for {@link splitArgs}. They are quoted unless they are printable and have no space or quote. */
-export function asWord(bytes: string): string {
+export function quoteArg(bytes: string): string {
   return /^[!#-&(-~]+$/.test(bytes) ? bytes : quoteBytes(bytes);
 }
 
 /** Uses a buffer, because joining millions of short strings takes seconds and gigabytes. */
 function quoteLongBytes(bytes: string): string {
-  const target = Buffer.allocUnsafeSlow(bytes.length * LONGEST_QUOTED_BYTE + 2);
+  const target = Buffer.allocUnsafeSlow(bytes.length * MAX_QUOTED_BYTE_LENGTH + 2);
   let end = 0;
   target[end++] = 0x22;
   for (let i = 0; i < bytes.length; i++) {
@@ -158,7 +158,7 @@ function isBlank(code: number): boolean {
 }
 
 /** The characters that end an unquoted argument. Vertical tab and form feed are whitespace, but do not end an argument. */
-function endsWord(code: number): boolean {
+function endsArg(code: number): boolean {
   return code === 0x20 || code === 0x09 || code === 0x0a || code === 0x0d || code === 0;
 }
 
@@ -174,18 +174,18 @@ function hexDigit(code: number): number {
  * allow the escapes \n \r \t \b \a \xHH, single quotes only \'. Returns null if quotes are unbalanced, if a closing quote is not followed
  * by whitespace, or if there are too many arguments.
  */
-export function splitWords(line: string): string[] | null {
-  const words: string[] = [];
+export function splitArgs(line: string): string[] | null {
+  const args: string[] = [];
   let i = 0;
   for (;;) {
     while (i < line.length && (isBlank(line.charCodeAt(i)) || line.charCodeAt(i) === 0)) i++;
-    if (i >= line.length) return words;
+    if (i >= line.length) return args;
     const word = new StringBuilder();
     let quote = 0;
     for (;;) {
       const code = i < line.length ? line.charCodeAt(i) : -1;
       if (quote === 0) {
-        if (code === -1 || endsWord(code)) break;
+        if (code === -1 || endsArg(code)) break;
         if (code === 0x22 || code === 0x27) quote = code;
         else word.add(line[i]);
         i++;
@@ -225,7 +225,7 @@ export function splitWords(line: string): string[] | null {
         i += 2;
       }
     }
-    if (words.push(word.finish()) > MOST_WORDS) return null;
+    if (args.push(word.finish()) > MAX_SPLIT_ARGS) return null;
   }
 }
 

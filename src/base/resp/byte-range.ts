@@ -1,14 +1,14 @@
 /** A reusable reference to some bytes: to a range of another buffer, or to a text or number in a buffer of its own. */
-import { allocateBytes, NO_BYTES, writeLatin1 } from './byte-ranges.js';
+import { allocateBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
 import { integerLength, writeDouble, writeInteger } from './number-bytes.js';
 
-const OWN_BYTES = 4096;
+const INLINE_BYTES = 4096;
 
 export class ByteRange {
   bytes = NO_BYTES;
   start = 0;
   end = 0;
-  private readonly own = allocateBytes(OWN_BYTES);
+  private readonly inline = allocateBytes(INLINE_BYTES);
 
   get length(): number {
     return this.end - this.start;
@@ -23,7 +23,7 @@ export class ByteRange {
 
   /** Points the range at `length` bytes of its own buffer, from position 0, which the caller then writes. */
   reserve(length: number): this {
-    return this.set(length > OWN_BYTES ? allocateBytes(length) : this.own, 0, length);
+    return this.set(length > INLINE_BYTES ? allocateBytes(length) : this.inline, 0, length);
   }
 
   setText(text: string): this {
@@ -38,7 +38,7 @@ export class ByteRange {
   }
 
   setDouble(double: number): this {
-    return this.set(this.own, 0, writeDouble(this.own, 0, double));
+    return this.set(this.inline, 0, writeDouble(this.inline, 0, double));
   }
 
   /** An element of a compact encoding; a number stands for its digits. */

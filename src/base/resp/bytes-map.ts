@@ -6,10 +6,10 @@
  */
 import { NodeHashing } from '../platform/node/hashing.js';
 
-const LONGEST_HASHED_KEY = 16_383;
+const MAX_HASHED_KEY_LENGTH = 16_383;
 /** Numeric strings with fewer digits are too few to form long collision chains. */
-const FEWEST_COLLIDING_DIGITS = 7;
-const MOST_COLLIDING_DIGITS = 10;
+const MIN_COLLIDING_DIGITS = 7;
+const MAX_COLLIDING_DIGITS = 10;
 /** The first character of an alias. No byte string contains it. */
 const ALIAS_MARK = '\u0100';
 const ENTRIES_PER_SEGMENT = 2 ** 22;
@@ -21,8 +21,8 @@ const NO_SEGMENTS = [new Map<string, never>()];
 /** Whether V8's hash of the string is one that a peer can predict. */
 export function hasWeakHash(key: string): boolean {
   const length = key.length;
-  if (length > MOST_COLLIDING_DIGITS) return length > LONGEST_HASHED_KEY;
-  if (length < FEWEST_COLLIDING_DIGITS) return false;
+  if (length > MAX_COLLIDING_DIGITS) return length > MAX_HASHED_KEY_LENGTH;
+  if (length < MIN_COLLIDING_DIGITS) return false;
   const first = key.charCodeAt(0);
   return first > 0x30 && first <= 0x39;
 }
@@ -30,7 +30,7 @@ export function hasWeakHash(key: string): boolean {
 /** A string that uniquely represents the key, and that V8 hashes with its secret seed: the key itself, or an alias. */
 export function safeKeyOf(key: string): string {
   if (!hasWeakHash(key)) return key;
-  return ALIAS_MARK + (key.length > LONGEST_HASHED_KEY ? hashing.sha256Hex(key) : key);
+  return ALIAS_MARK + (key.length > MAX_HASHED_KEY_LENGTH ? hashing.sha256Hex(key) : key);
 }
 
 /** Keys are byte strings. */

@@ -1,22 +1,16 @@
 /** Encodes commands as RESP, one after the other, in a buffer that grows. */
-import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from './byte-ranges.js';
-import {
-  integerLength,
-  LONGEST_HEADER_BYTES,
-  writeHeader,
-  writeInteger,
-  writeLineEnd,
-} from './number-bytes.js';
-import { copyPayload, type Payload } from './payload.js';
+import { allocateBytes, copyBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
+import { integerLength, MAX_HEADER_BYTES, writeHeader, writeInteger, writeLineEnd } from './number-bytes.js';
+import { copyPayload, type Payload } from './pubsub-payload.js';
 import { Request } from './request.js';
-import { LONGEST_BUFFER_BYTES } from './string-limits.js';
+import { MAX_BUFFER_BYTES } from './string-limits.js';
 import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 
 const ASTERISK = 42;
 const DOLLAR = 36;
-const BEYOND_BYTES = /[^\0-\xff]/;
-const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
-const SMALLEST_BYTES = 256;
+const NON_BYTE_CHARACTER = /[^\0-\xff]/;
+const FRAME_BYTES = MAX_HEADER_BYTES + 2;
+const MIN_BUFFER_BYTES = 256;
 
 export class CommandWriter {
   buffer = NO_BYTES;
@@ -31,13 +25,13 @@ export class CommandWriter {
 
   /** @param maxRetainedBytes a larger buffer is not kept for the next commands */
   constructor(
-    private readonly largestKeptBytes = 1024 * 1024,
+    private readonly maxRetainedBytes = 1024 * 1024,
     private readonly memory = UNSHARED_BUFFERS,
   ) {}
 
   /** Begins a command. The caller then writes exactly `count` arguments, the name first. */
   begin(count: number): this {
-    this.reserve(LONGEST_HEADER_BYTES);
+    this.reserve(MAX_HEADER_BYTES);
     this.length = writeHeader(this.buffer, this.length, ASTERISK, count);
     return this;
   }
@@ -102,7 +96,7 @@ export class CommandWriter {
   clear(): this {
     this.length = 0;
     if (this.shared !== null) this.moveTo(this.unshared, null);
-    if (this.capacity <= this.largestKeptBytes) return this;
+    if (this.capacity <= this.maxRetainedBytes) return this;
     this.buffer = NO_BYTES;
     this.capacity = 0;
     return this;
@@ -118,8 +112,8 @@ export class CommandWriter {
   }
 
   private grow(neededBytes: number): void {
-    const doubled = Math.min(2 * this.capacity, LONGEST_BUFFER_BYTES);
-    const sizeBytes = Math.max(neededBytes + SMALLEST_BYTES, doubled);
+    const doubled = Math.min(2 * this.capacity, MAX_BUFFER_BYTES);
+    const sizeBytes = Math.max(neededBytes + MIN_BUFFER_BYTES, doubled);
     if (this.shared === null && neededBytes - this.length < this.memory.minSharedBytes)
       return this.moveTo(allocateBytes(sizeBytes), null);
     const shared = SharedBuffer.allocate(this.memory, sizeBytes);
@@ -152,7 +146,7 @@ export function encodeCommands(commands: readonly (readonly string[])[]): Buffer
  * @throws RangeError if an argument has characters above 0xff, so is text that was not converted to bytes
  */
 export function encodeCommand(args: readonly string[]): Buffer {
-  if (args.some((arg) => BEYOND_BYTES.test(arg)))
+  if (args.some((arg) => NON_BYTE_CHARACTER.test(arg)))
     throw new RangeError('arguments are byte strings, one character per byte');
   return encodeCommands([args]);
 }

@@ -5,7 +5,7 @@
  * Two quirks of Redis's matcher are not copied: there, an empty text matches only an empty pattern, and a range
  * treats bytes above 0x7F as negative where C's `char` is signed.
  */
-import { scratchBytesOf } from './byte-ranges.js';
+import { scratchBytesOf } from './buffer-operations.js';
 
 /**
  * A pattern with more asterisks than this matches nothing, as in Redis. The limit protects against expensive

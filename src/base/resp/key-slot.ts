@@ -4,7 +4,7 @@
  * Keys are byte strings. The hash tag is the text between the first `{` and the next `}`, if it is not empty.
  * Reference: Redis Cluster 7.2.
  */
-import { scratchBytesOf } from './byte-ranges.js';
+import { scratchBytesOf } from './buffer-operations.js';
 
 const OPENING_BRACE = 123;
 const CLOSING_BRACE = 125;

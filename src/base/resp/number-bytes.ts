@@ -1,22 +1,22 @@
 /** Reads and writes numbers in place in a buffer. The rules are those of numbers.ts, and common numbers need no intermediate string. */
-import { viewOf, writeLatin1 } from './byte-ranges.js';
+import { viewOf, writeLatin1 } from './buffer-operations.js';
 import { formatDouble, parseDouble, parseSafeInteger, SAFE_DIGITS } from './numbers.js';
-import { sliceBytes } from './short-bytes.js';
+import { sliceBytes } from './bytes-to-string.js';
 
 const MINUS = 45;
 const POINT = 46;
 const ZERO = 48;
 const CRLF = 0x0a0d;
 /** The length of the longest safe integer with its sign. */
-export const LONGEST_SAFE_INTEGER = 17;
+export const MAX_SAFE_INTEGER_LENGTH = 17;
 /** The length of the longest 64-bit integer with its sign. */
-export const LONGEST_INTEGER = 20;
+export const MAX_INTEGER_LENGTH = 20;
 /** The space that {@link writeHeader} needs. */
-export const LONGEST_HEADER_BYTES = 28;
+export const MAX_HEADER_BYTES = 28;
 /** The maximum length of a text that Redis parses as a floating-point number. */
-const LONGEST_DOUBLE = 5000;
+const MAX_DOUBLE_LENGTH = 5000;
 /** The space that {@link writeDouble} needs. */
-export const LONGEST_FORMATTED_DOUBLE = 32;
+export const MAX_FORMATTED_DOUBLE_LENGTH = 32;
 /** The powers of ten that a double represents exactly. */
 const POWERS_OF_TEN = Float64Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`));
 /** Below this magnitude, all numbers with six decimals are different doubles. */
@@ -28,7 +28,7 @@ const INF = 0x666e69;
 /** A canonical decimal integer in the safe range; NaN for any other bytes. */
 export function integerIn(bytes: Buffer, start: number, end: number): number {
   const length = end - start;
-  if (length === 0 || length > LONGEST_SAFE_INTEGER) return NaN;
+  if (length === 0 || length > MAX_SAFE_INTEGER_LENGTH) return NaN;
   const isNegative = bytes[start] === MINUS;
   const first = isNegative ? start + 1 : start;
   if (first === end) return NaN;
@@ -46,7 +46,7 @@ export function integerIn(bytes: Buffer, start: number, end: number): number {
 /** As {@link parseDouble}. The quotient of two exact numbers is correctly rounded, so digits that are a safe integer need only a division. */
 export function doubleIn(bytes: Buffer, start: number, end: number): number {
   const length = end - start;
-  if (length === 0 || length > LONGEST_DOUBLE) return NaN;
+  if (length === 0 || length > MAX_DOUBLE_LENGTH) return NaN;
   const isNegative = bytes[start] === MINUS;
   let value = 0;
   let digits = 0;
@@ -101,10 +101,10 @@ export function writeInteger(target: Buffer, position: number, value: number, le
 
 /** Writes `scaled`, a safe integer of at least 0, with a point before its last 1 to 9 digits. Returns the position after it. */
 export function writeFixedPoint(target: Buffer, position: number, scaled: number, decimals: number): number {
-  const whole = Math.floor(scaled / POWERS_OF_TEN[decimals]);
-  const point = writeInteger(target, position, whole, integerLength(whole));
+  const integerPart = Math.floor(scaled / POWERS_OF_TEN[decimals]);
+  const point = writeInteger(target, position, integerPart, integerLength(integerPart));
   target[point] = POINT;
-  writeDigits(target, point + 1, point + 1 + decimals, (scaled - whole * POWERS_OF_TEN[decimals]) | 0);
+  writeDigits(target, point + 1, point + 1 + decimals, (scaled - integerPart * POWERS_OF_TEN[decimals]) | 0);
   return point + 1 + decimals;
 }
 

@@ -6,11 +6,11 @@
 
 export const INT64_MAX = 9223372036854775807n;
 export const INT64_MIN = -9223372036854775808n;
-const GREATEST_INT64_NUMBER = 2 ** 63 - 1024;
+const MAX_INT64_NUMBER = 2 ** 63 - 1024;
 
 /** The nearest number whose value and text fit in 64 bits. Rounding takes the last 512 integers to 2^63, which does not. */
 export function withinInt64(value: number): number {
-  return Math.max(-GREATEST_INT64_NUMBER, Math.min(value, GREATEST_INT64_NUMBER));
+  return Math.max(-MAX_INT64_NUMBER, Math.min(value, MAX_INT64_NUMBER));
 }
 
 /** With this many digits every value is a safe integer. */
@@ -121,9 +121,9 @@ function parseUnusualDouble(text: string): number {
 export function parseHexadecimalFloat(text: string): { digits: bigint; exponent: number } | null {
   const match = /^[+-]?0x([0-9a-f]*)(?:\.([0-9a-f]*))?(?:p([+-]?\d+))?$/i.exec(text);
   if (match === null) return null;
-  const [, whole, fraction = '', exponent = '0'] = match;
-  if (whole.length + fraction.length === 0) return null;
-  return { digits: BigInt(`0x${whole}${fraction}`), exponent: Number(exponent) - 4 * fraction.length };
+  const [, integerPart, fraction = '', exponent = '0'] = match;
+  if (integerPart.length + fraction.length === 0) return null;
+  return { digits: BigInt(`0x${integerPart}${fraction}`), exponent: Number(exponent) - 4 * fraction.length };
 }
 
 /** Integers up to this magnitude are written with all digits, as in Redis's double2ll. */

@@ -5,11 +5,11 @@
 import type { Connection } from '../platform/platform.js';
 import { writeAll } from '../platform/write-all.js';
 import { withoutLineBreaks } from './ascii.js';
-import { allocateBytes, copyBytes, NO_BYTES, viewOf, writeLatin1 } from './byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, viewOf, writeLatin1 } from './buffer-operations.js';
 import {
   integerLength,
-  LONGEST_FORMATTED_DOUBLE,
-  LONGEST_HEADER_BYTES,
+  MAX_FORMATTED_DOUBLE_LENGTH,
+  MAX_HEADER_BYTES,
   writeDouble,
   writeHeader,
   writeInteger,
@@ -22,9 +22,9 @@ const CHUNK_BYTES = 16 * 1024;
 /** A client whose replies exceed the first chunk gets one of this size instead, because each write to a socket is costly. */
 const LARGE_CHUNK_BYTES = 80 * 1024;
 /** Longer strings get a buffer of their own, because the pool would not have enough chunks. */
-const OWN_BUFFER_LENGTH = 4 * 1024 * 1024;
+const DEDICATED_BUFFER_LENGTH = 4 * 1024 * 1024;
 /** The header and the line end of a bulk string. */
-const FRAME_BYTES = LONGEST_HEADER_BYTES + 2;
+const FRAME_BYTES = MAX_HEADER_BYTES + 2;
 const POOL_LIMIT = 256;
 const LARGE_POOL_LIMIT = 64;
 
@@ -34,7 +34,7 @@ const OK = 0x0d4b4f2b;
 const LINE_FEED = 10;
 const COMMA = 44;
 
-const doubleText = allocateBytes(LONGEST_FORMATTED_DOUBLE);
+const doubleText = allocateBytes(MAX_FORMATTED_DOUBLE_LENGTH);
 
 /** Stops a command whose reply has reached {@link OutputBuffer.limit}. */
 export class ReplyTooLarge extends Error {}
@@ -148,7 +148,7 @@ export class OutputBuffer implements ReplySink {
     const { chunk, used } = this;
     if (used + length + FRAME_BYTES > this.chunkBytes || this.isMuted) {
       this.header(DOLLAR, length);
-      if (mayKeep && length > OWN_BUFFER_LENGTH) this.append(bytes.subarray(start, end));
+      if (mayKeep && length > DEDICATED_BUFFER_LENGTH) this.append(bytes.subarray(start, end));
       else this.rawRange(bytes, start, end);
       this.lineEnd();
       return;
@@ -196,7 +196,7 @@ export class OutputBuffer implements ReplySink {
 
   double(value: number): void {
     if (this.protocol === 3) {
-      if (!this.reserve(LONGEST_FORMATTED_DOUBLE + 3)) return;
+      if (!this.reserve(MAX_FORMATTED_DOUBLE_LENGTH + 3)) return;
       this.chunk[this.used] = COMMA;
       this.used = writeLineEnd(this.chunk, writeDouble(this.chunk, this.used + 1, value));
     } else if (Number.isSafeInteger(value) && value !== 0) this.bulkInteger(value);
@@ -420,7 +420,7 @@ export class OutputBuffer implements ReplySink {
 
   /** The bytes are copied, because a value may change in place before the socket has sent it. */
   private rawRange(bytes: Buffer, start: number, end: number): void {
-    if (end - start >= Math.min(this.minSharedBytes, OWN_BUFFER_LENGTH) && !this.isMuted) {
+    if (end - start >= Math.min(this.minSharedBytes, DEDICATED_BUFFER_LENGTH) && !this.isMuted) {
       bytes.copy(this.appendRoom(end - start), 0, start, end);
       return;
     }
@@ -457,6 +457,6 @@ export class OutputBuffer implements ReplySink {
   }
 
   private header(type: number, value: number): void {
-    if (this.reserve(LONGEST_HEADER_BYTES)) this.used = writeHeader(this.chunk, this.used, type, value);
+    if (this.reserve(MAX_HEADER_BYTES)) this.used = writeHeader(this.chunk, this.used, type, value);
   }
 }

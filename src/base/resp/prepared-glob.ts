@@ -3,18 +3,18 @@
  * time. For the rest it keeps one bit for each pattern position that the text may have reached, so a byte costs one table lookup, whatever
  * the pattern has there.
  */
-import { allocateBytes, equalBytes, writeLatin1 } from './byte-ranges.js';
+import { allocateBytes, equalBytes, writeLatin1 } from './buffer-operations.js';
 import { matchOne, rangeMatchesGlob } from './glob.js';
 
 /** The bits of a V8 small integer, minus the bit for the end of the pattern. */
-const MOST_ELEMENTS = 29;
-const LONGEST_PREPARED = 256;
+const MAX_PATTERN_ELEMENTS = 29;
+const MAX_PREPARED_LENGTH = 256;
 const BYTE_VALUES = 256;
 const UNKNOWN = -1;
 
 class PreparedGlob {
   private pattern = '';
-  private readonly prefix = allocateBytes(LONGEST_PREPARED);
+  private readonly prefix = allocateBytes(MAX_PREPARED_LENGTH);
   private prefixLength = 0;
   /** The positions of the elements after the prefix that match one byte. Null if they do not fit into the bits. */
   private elements: number[] | null = [];
@@ -32,7 +32,7 @@ class PreparedGlob {
     this.masks.fill(UNKNOWN);
     const elements: number[] = [];
     let at = this.prefixLength;
-    while (at >= 0 && at < pattern.length && elements.length < MOST_ELEMENTS) {
+    while (at >= 0 && at < pattern.length && elements.length < MAX_PATTERN_ELEMENTS) {
       if (pattern[at] === '*') this.asterisks |= 1 << elements.length;
       else elements.push(at);
       at = endOfElement(pattern, at);
@@ -46,14 +46,14 @@ class PreparedGlob {
     if (end - start < prefixLength || !equalBytes(bytes, start, this.prefix, 0, prefixLength)) return false;
     if (elements === null) return rangeMatchesGlob(this.pattern, bytes, start, end);
     const complete = 1 << elements.length;
-    const takesAnyRest = complete & asterisks;
-    let places = 1;
-    for (let at = start + prefixLength; at < end && places !== 0 && (places & takesAnyRest) === 0; at++) {
+    const matchesAnyRest = complete & asterisks;
+    let states = 1;
+    for (let at = start + prefixLength; at < end && states !== 0 && (states & matchesAnyRest) === 0; at++) {
       const byte = bytes[at];
       if (masks[byte] === UNKNOWN) masks[byte] = this.maskOf(elements, byte);
-      places = ((places & masks[byte]) << 1) | (places & asterisks);
+      states = ((states & masks[byte]) << 1) | (states & asterisks);
     }
-    return (places & complete) !== 0;
+    return (states & complete) !== 0;
   }
 
   private maskOf(elements: readonly number[], byte: number): number {
@@ -82,6 +82,6 @@ const shared = new PreparedGlob();
 
 /** The result is valid until the next call. */
 export function prepareGlob(pattern: string): Glob {
-  if (pattern.length <= LONGEST_PREPARED) return shared.prepare(pattern);
+  if (pattern.length <= MAX_PREPARED_LENGTH) return shared.prepare(pattern);
   return { matches: (bytes, start, end) => rangeMatchesGlob(pattern, bytes, start, end) };
 }

@@ -5,7 +5,7 @@
  * The caller feeds chunks as they arrive and takes replies until there is none. Partial results are kept, so that a
  * large reply in many chunks is parsed once. Nothing recurses, so nesting cannot exhaust the stack.
  */
-import { LONGEST_STRING_BYTES } from './string-limits.js';
+import { MAX_STRING_BYTES } from './string-limits.js';
 
 /** A reply with its type on the wire. Strings are bytes, one per character. */
 export type WireReply =
@@ -137,8 +137,8 @@ export class ReplyReader {
       return { type: 'null' };
     }
     if (!(length >= 0)) return this.problemWith(`bulk length ${JSON.stringify(line)}`);
-    if (length > LONGEST_STRING_BYTES) {
-      return this.problemWith(`a reply of ${length} bytes; more than ${LONGEST_STRING_BYTES} cannot be held`);
+    if (length > MAX_STRING_BYTES) {
+      return this.problemWith(`a reply of ${length} bytes; more than ${MAX_STRING_BYTES} cannot be held`);
     }
     const end = start + length;
     if (this.buffer.length < end + 2) {

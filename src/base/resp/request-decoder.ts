@@ -4,13 +4,13 @@
  * The caller feeds a chunk and calls {@link RequestDecoder.next} until no complete command is left. The decoder keeps the rest.
  * Error texts are Redis's. After an error the connection cannot be decoded any further.
  */
-import { splitWords } from './ascii.js';
-import { allocateBytes, NO_BYTES, writeLatin1 } from './byte-ranges.js';
+import { splitArgs } from './ascii.js';
+import { allocateBytes, NO_BYTES, writeLatin1 } from './buffer-operations.js';
 import { CommandWriter } from './command-writer.js';
 import { integerIn } from './number-bytes.js';
-import { MOST_ARGUMENTS, type Request } from './request.js';
-import { sliceBytes } from './short-bytes.js';
-import { LONGEST_BUFFER_BYTES, LONGEST_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';
+import { MAX_ARGUMENTS, type Request } from './request.js';
+import { sliceBytes } from './bytes-to-string.js';
+import { MAX_BUFFER_BYTES, MAX_STRING_BYTES, STRING_TOO_LONG } from './string-limits.js';
 import { SharedBuffer, UNSHARED_BUFFERS } from './shared-buffer.js';
 
 /** The result of {@link RequestDecoder.next}. */
@@ -30,15 +30,15 @@ export const enum Decoded {
   TooLong,
 }
 
-const LONGEST_NAME_BYTES = 32;
+const MAX_NAME_BYTES = 32;
 const INLINE_LIMIT_BYTES = 64 * 1024;
 /**
  * The maximum size of the inline command buffer that is retained. A line of short arguments grows to more than three times its size, and an
  * idle client must not hold that.
  */
-const LARGEST_KEPT_INLINE_BYTES = 4096;
-const MOST_ARGUMENTS_UNAUTHENTICATED = 10;
-const LONGEST_BULK_UNAUTHENTICATED_BYTES = 16384;
+const MAX_KEPT_INLINE_BYTES = 4096;
+const MAX_ARGUMENTS_UNAUTHENTICATED = 10;
+const MAX_BULK_UNAUTHENTICATED_BYTES = 16384;
 /** The maximum that one read adds. */
 const CHUNK_BYTES = 64 * 1024;
 /** The first limit for the buffer of a large command, so that an announced length takes no memory before its bytes arrive. */
@@ -52,7 +52,7 @@ const RESERVE_FACTOR = 8;
 const TRAILING_BYTES = 256;
 /** The free memory is checked while an argument of this size arrives. */
 const LARGE_BULK_BYTES = 1024 * 1024;
-const LONGEST_COMMAND_BYTES = LONGEST_BUFFER_BYTES - 16 * CHUNK_BYTES;
+const MAX_COMMAND_BYTES = MAX_BUFFER_BYTES - 16 * CHUNK_BYTES;
 
 /** The first two bytes of a TLS connection. No command begins with them. */
 const TLS_HANDSHAKE = 0x16;
@@ -76,7 +76,7 @@ export class RequestDecoder {
   /** The value of `proto-max-bulk-len`. */
   maxBulkBytes = 512 * 1024 * 1024;
   /** Returns the error for an argument of this size if the memory does not allow it; otherwise null. */
-  refusalOfBulk: ((bytes: number) => string | null) | null = null;
+  checkBulkSize: ((bytes: number) => string | null) | null = null;
   /** The bytes of all commands returned so far, exactly as received. Replication offsets count these. */
   consumedBytes = 0;
   /** Whether the peer is trusted to send the lengths that it announces, so that a large command gets its whole buffer immediately. */
@@ -127,7 +127,7 @@ export class RequestDecoder {
   get partialCommandName(): string {
     if (this.remaining === 0 || this.remaining === this.argumentCount) return '';
     const start = this.lineEnd(this.lineEnd(this.position) + 2) + 2;
-    const end = this.find(CR, start, Math.min(this.end, start + LONGEST_NAME_BYTES));
+    const end = this.find(CR, start, Math.min(this.end, start + MAX_NAME_BYTES));
     return end < 0 ? '' : sliceBytes(this.buffer, start, end - start);
   }
 
@@ -161,7 +161,7 @@ export class RequestDecoder {
 
   /** Copies the rest of the chunk, so that the caller can reuse it. All returned requests become invalid. */
   retain(): void {
-    if (this.inlineWriter !== null && this.inlineWriter.buffer.length > LARGEST_KEPT_INLINE_BYTES)
+    if (this.inlineWriter !== null && this.inlineWriter.buffer.length > MAX_KEPT_INLINE_BYTES)
       this.inlineWriter = null;
     const restBytes = this.end - this.position;
     if (restBytes === 0) {
@@ -209,8 +209,8 @@ export class RequestDecoder {
 
   /** Finds a later command without consuming it. Returns false if only {@link next} can decide about it. */
   peek(request: Request, position: number): boolean {
-    const longestBytes = Math.min(this.maxBulkBytes, LONGEST_STRING_BYTES);
-    return this.authenticated && request.locate(this.buffer, position, this.end, longestBytes);
+    const maxBytes = Math.min(this.maxBulkBytes, MAX_STRING_BYTES);
+    return this.authenticated && request.locate(this.buffer, position, this.end, maxBytes);
   }
 
   /** Consumes the next command, which {@link peek} has found. */
@@ -272,7 +272,7 @@ export class RequestDecoder {
     const baseBytes = neededBytes > this.announcedBytes ? neededBytes : this.checkedBytes;
     const grownBytes = Math.max(1.25 * baseBytes, Math.min(2 * baseBytes, this.estimatedBytes));
     const sizeBytes = Math.max(this.reserveFor(neededBytes), Math.ceil(grownBytes));
-    this.moveTo(this.memory.allocate(Math.min(sizeBytes, LONGEST_BUFFER_BYTES)), 'decoder');
+    this.moveTo(this.memory.allocate(Math.min(sizeBytes, MAX_BUFFER_BYTES)), 'decoder');
   }
 
   private moveTo(target: Buffer, owner: 'pool' | 'decoder'): void {
@@ -310,12 +310,12 @@ export class RequestDecoder {
     const end = this.find(LF, position, Math.min(this.end, position + INLINE_LIMIT_BYTES + 1));
     if (end < 0) return this.awaitLine(position, 'too big inline request');
     const stop = end > position && buffer[end - 1] === CR ? end - 1 : end;
-    const words = splitWords(sliceBytes(buffer, position, stop - position));
-    if (words === null) return this.fail('unbalanced quotes in request');
+    const args = splitArgs(sliceBytes(buffer, position, stop - position));
+    if (args === null) return this.fail('unbalanced quotes in request');
     this.inlineBytes = end + 1 - position;
     this.consume(this.inlineBytes);
-    if (words.length === 0) return Decoded.Empty;
-    (this.inlineWriter ??= new CommandWriter()).clear().words(words).locate(request);
+    if (args.length === 0) return Decoded.Empty;
+    (this.inlineWriter ??= new CommandWriter()).clear().words(args).locate(request);
     return Decoded.Command;
   }
 
@@ -324,8 +324,8 @@ export class RequestDecoder {
     const end = this.lineEnd(position);
     if (end < 0) return this.awaitLine(position, 'too big mbulk count string');
     const count = integerIn(this.buffer, position + 1, end);
-    if (Number.isNaN(count) || count > MOST_ARGUMENTS) return this.fail('invalid multibulk length');
-    if (count > MOST_ARGUMENTS_UNAUTHENTICATED && !this.authenticated) {
+    if (Number.isNaN(count) || count > MAX_ARGUMENTS) return this.fail('invalid multibulk length');
+    if (count > MAX_ARGUMENTS_UNAUTHENTICATED && !this.authenticated) {
       return this.fail('unauthenticated multibulk length');
     }
     if (count <= 0) {
@@ -341,7 +341,7 @@ export class RequestDecoder {
   /** Checks the bulk strings that have arrived. */
   private bulks(): Decoded {
     while (this.remaining > 0) {
-      if (this.end - this.position > LONGEST_COMMAND_BYTES) return this.fail('too big request');
+      if (this.end - this.position > MAX_COMMAND_BYTES) return this.fail('too big request');
       if (this.bulkLength < 0) {
         const header = this.bulkHeader(this.position + this.checkedBytes);
         if (header !== Decoded.Command) return header;
@@ -366,7 +366,7 @@ export class RequestDecoder {
       return this.fail(`expected '$', got '${String.fromCharCode(buffer[start])}'`);
     const length = integerIn(buffer, start + 1, end);
     if (!(length >= 0 && length <= this.maxBulkBytes)) return this.fail('invalid bulk length');
-    if (length > LONGEST_BULK_UNAUTHENTICATED_BYTES && !this.authenticated) {
+    if (length > MAX_BULK_UNAUTHENTICATED_BYTES && !this.authenticated) {
       return this.fail('unauthenticated bulk length');
     }
     this.bulkLength = length;
@@ -378,7 +378,7 @@ export class RequestDecoder {
   private checkLargeBulk(): void {
     const { buffer, bulkLength } = this;
     const refusal =
-      bulkLength > LONGEST_STRING_BYTES ? STRING_TOO_LONG : (this.refusalOfBulk?.(bulkLength) ?? null);
+      bulkLength > MAX_STRING_BYTES ? STRING_TOO_LONG : (this.checkBulkSize?.(bulkLength) ?? null);
     if (refusal === null) return;
     const headerEnd = this.position + this.checkedBytes;
     const shorterEnd = writeLatin1(buffer, headerEnd - `$${bulkLength}\r\n`.length, EMPTY_BULK_HEADER);

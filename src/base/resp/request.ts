@@ -4,16 +4,16 @@
  *
  * A request is valid while its command is executed. Code that needs it for longer calls {@link Request.keep}.
  */
-import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from './byte-ranges.js';
-import { doubleIn, integerIn, LONGEST_INTEGER } from './number-bytes.js';
+import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from './buffer-operations.js';
+import { doubleIn, integerIn, MAX_INTEGER_LENGTH } from './number-bytes.js';
 import { parseInt64 } from './numbers.js';
-import { payloadIn, type Payload } from './payload.js';
-import { sliceBytes } from './short-bytes.js';
-import { LONGEST_STRING_BYTES } from './string-limits.js';
+import { payloadIn, type Payload } from './pubsub-payload.js';
+import { sliceBytes } from './bytes-to-string.js';
+import { MAX_STRING_BYTES } from './string-limits.js';
 import type { SharedBuffer } from './shared-buffer.js';
 
-const SHORTEST_COMMAND_BYTES = '*1\r\n$0\r\n\r\n'.length;
-const SHORTEST_ARGUMENT_BYTES = '$0\r\n\r\n'.length;
+const MIN_COMMAND_BYTES = '*1\r\n$0\r\n\r\n'.length;
+const MIN_ARGUMENT_BYTES = '$0\r\n\r\n'.length;
 const ASTERISK = 42;
 const DOLLAR = 36;
 const ZERO = 48;
@@ -22,29 +22,29 @@ const UPPER_Z = 90;
 /** A line end as a little-endian word. */
 const CRLF = 0x0a0d;
 /** Redis allows 2^31 - 1 arguments, but an array of more than about 10^8 elements makes V8 abort the process. */
-export const MOST_ARGUMENTS = 32 * 1024 * 1024;
+export const MAX_ARGUMENTS = 32 * 1024 * 1024;
 /** An array of positions for more arguments than this is not reused for the next command. */
-const MOST_KEPT_ARGUMENTS = 1024;
+const MAX_KEPT_ARGUMENTS = 1024;
 /** One argument for each bit of a positive V8 small integer. */
-export const MOST_HASHED_ARGUMENTS = 30;
+export const MAX_HASHED_ARGUMENTS = 30;
 
 /** The kept copies of short commands share small pages, because a new buffer costs more than a command. */
 const PAGE_BYTES = 2048;
-const LONGEST_PAGED_BYTES = 256;
+const MAX_PAGED_BYTES = 256;
 let page = NO_BYTES;
 let pageUsedBytes = PAGE_BYTES;
 
 /** The argument positions of kept commands share pages too. */
-const PAGE_WORDS = 512;
-const MOST_PAGED_WORDS = 128;
+const BOUNDS_PAGE_LENGTH = 512;
+const MAX_PAGED_WORDS = 128;
 const NO_BOUNDS: Uint32Array = new Uint32Array(0);
 let boundsPage = new ArrayBuffer(0);
-let pageUsedWords = PAGE_WORDS;
+let pageUsedWords = BOUNDS_PAGE_LENGTH;
 
 function allocateBounds(words: number): Uint32Array {
-  if (words > MOST_PAGED_WORDS) return new Uint32Array(words);
-  if (pageUsedWords + words > PAGE_WORDS) {
-    boundsPage = new ArrayBuffer(4 * PAGE_WORDS);
+  if (words > MAX_PAGED_WORDS) return new Uint32Array(words);
+  if (pageUsedWords + words > BOUNDS_PAGE_LENGTH) {
+    boundsPage = new ArrayBuffer(4 * BOUNDS_PAGE_LENGTH);
     pageUsedWords = 0;
   }
   pageUsedWords += words;
@@ -72,8 +72,8 @@ export class Request {
    * Finds the arguments of the command that begins at `start`. Returns false if the command does not end before `limit`, or if
    * it is not canonical RESP. The request is then invalid.
    */
-  locate(buffer: Buffer, start: number, limit: number, longestBytes = LONGEST_STRING_BYTES): boolean {
-    if (limit - start < SHORTEST_COMMAND_BYTES) return false;
+  locate(buffer: Buffer, start: number, limit: number, maxBytes = MAX_STRING_BYTES): boolean {
+    if (limit - start < MIN_COMMAND_BYTES) return false;
     const view = viewOf(buffer);
     let count = view.getUint8(start + 1) - ZERO;
     if (view.getUint8(start) !== ASTERISK || count < 1 || count > 9) return false;
@@ -81,17 +81,17 @@ export class Request {
     for (let pair = view.getUint16(at, true); pair !== CRLF; pair = view.getUint16(at, true)) {
       const digit = (pair & 0xff) - ZERO;
       count = count * 10 + digit;
-      if (digit < 0 || digit > 9 || count > MOST_ARGUMENTS || ++at + 2 > limit) return false;
+      if (digit < 0 || digit > 9 || count > MAX_ARGUMENTS || ++at + 2 > limit) return false;
     }
     at += 2;
     if (2 * count > this.bounds.length) {
       // Checked first, so that an announced argument count allocates no memory before its bytes arrive.
-      if (at + count * SHORTEST_ARGUMENT_BYTES > limit) return false;
+      if (at + count * MIN_ARGUMENT_BYTES > limit) return false;
       this.bounds = allocateBounds(2 * count);
     }
     const { bounds } = this;
     for (let i = 0; i < 2 * count; i += 2) {
-      if (at + SHORTEST_ARGUMENT_BYTES > limit) return false;
+      if (at + MIN_ARGUMENT_BYTES > limit) return false;
       const head = view.getInt32(at, true);
       let length = ((head >> 8) & 0xff) - ZERO;
       if ((head & 0xff) !== DOLLAR || length < 0 || length > 9) return false;
@@ -100,7 +100,7 @@ export class Request {
         const digit = (pair & 0xff) - ZERO;
         if (digit < 0 || digit > 9 || length === 0) return false;
         length = length * 10 + digit;
-        if (length > longestBytes || ++at + 2 > limit) return false;
+        if (length > maxBytes || ++at + 2 > limit) return false;
       }
       bounds[i] = at + 2;
       bounds[i + 1] = at += 2 + length;
@@ -139,7 +139,7 @@ export class Request {
     this.buffer = NO_BYTES;
     this.shared = null;
     this.count = this.start = this.end = 0;
-    if (this.bounds.length > 2 * MOST_KEPT_ARGUMENTS) this.bounds = NO_BOUNDS;
+    if (this.bounds.length > 2 * MAX_KEPT_ARGUMENTS) this.bounds = NO_BOUNDS;
   }
 
   /** Returns a request with the same arguments that stays valid after the command has run. */
@@ -147,7 +147,7 @@ export class Request {
     if (this.isKept) return this;
     const kept = new Request();
     const sizeBytes = this.end - this.start;
-    const isShort = sizeBytes <= LONGEST_PAGED_BYTES;
+    const isShort = sizeBytes <= MAX_PAGED_BYTES;
     if (isShort && pageUsedBytes + sizeBytes > PAGE_BYTES) {
       page = allocateBytes(PAGE_BYTES);
       pageUsedBytes = 0;
@@ -204,7 +204,7 @@ export class Request {
 
   /** A canonical signed 64-bit integer; null for any other argument. */
   int64(index: number): bigint | null {
-    return this.lengthOf(index) > LONGEST_INTEGER ? null : parseInt64(this.text(index));
+    return this.lengthOf(index) > MAX_INTEGER_LENGTH ? null : parseInt64(this.text(index));
   }
 
   /**

@@ -6,7 +6,7 @@
  * release frees the buffer.** A holder that cannot tell when its use ends never releases, and leaves the buffer to the garbage collector.
  * That holder must then stay reachable as long as any view of the bytes.
  */
-import { allocateBytes } from './byte-ranges.js';
+import { allocateBytes } from './buffer-operations.js';
 
 /** Provides reusable buffers. New memory costs several times as much as a copy into memory that was used before. */
 export interface BufferSource {

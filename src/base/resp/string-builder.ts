@@ -2,24 +2,24 @@
  * Builds a string from many pieces. V8 keeps the result of `+=` as a tree with 32 bytes for each piece, so the pieces are
  * copied into flat strings.
  */
-import { LONGEST_STRING_BYTES } from './string-limits.js';
+import { MAX_STRING_BYTES } from './string-limits.js';
 
 /** This many pieces are joined into one. */
 const PIECES_PER_BLOCK = 1024;
 /** The characters for one call of `String.replace`. V8 lists all matches first, and ends the process if the list is too long. */
-const REPLACED_AT_ONCE = 64 * 1024;
+const CHARACTERS_PER_REPLACE = 64 * 1024;
 
 export class StringBuilder {
   length = 0;
   private pieces: string[] = [];
   private blocks = '';
 
-  constructor(private readonly longestBytes = LONGEST_STRING_BYTES) {}
+  constructor(private readonly maxBytes = MAX_STRING_BYTES) {}
 
   /** @throws RangeError if the string becomes too long */
   add(piece: string): void {
     this.length += piece.length;
-    if (this.length > this.longestBytes) throw new RangeError('Invalid string length');
+    if (this.length > this.maxBytes) throw new RangeError('Invalid string length');
     if (this.pieces.push(piece) < PIECES_PER_BLOCK) return;
     this.blocks += this.pieces.join('');
     this.pieces = [];
@@ -27,8 +27,8 @@ export class StringBuilder {
 
   /** Adds a text in which single characters are replaced. The pattern must be global. */
   addReplaced(text: string, characters: RegExp, replace: (character: string) => string): this {
-    for (let at = 0; at < text.length; at += REPLACED_AT_ONCE) {
-      this.add(text.slice(at, at + REPLACED_AT_ONCE).replace(characters, replace));
+    for (let at = 0; at < text.length; at += CHARACTERS_PER_REPLACE) {
+      this.add(text.slice(at, at + CHARACTERS_PER_REPLACE).replace(characters, replace));
     }
     return this;
   }

@@ -7,13 +7,13 @@
  */
 
 /** The longest argument, key, field or element, which is V8's longest string. */
-export const LONGEST_STRING_BYTES = 0x1fffffe8;
+export const MAX_STRING_BYTES = 0x1fffffe8;
 
 /** The longest Buffer of Node.js 20. */
-export const LONGEST_BUFFER_BYTES = 4 * 1024 * 1024 * 1024;
+export const MAX_BUFFER_BYTES = 4 * 1024 * 1024 * 1024;
 
 /** The longest value of type string: a Buffer, less some room for the rest of a payload. */
-export const LONGEST_VALUE_BYTES = 4080 * 1024 * 1024;
+export const MAX_VALUE_BYTES = 4080 * 1024 * 1024;
 
 /** Redis's error for a string that would exceed the limit. */
 export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';

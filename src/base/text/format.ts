@@ -23,9 +23,9 @@ export function counted(count: number, noun: string): string {
 }
 
 /** `a, b, c and 4 more`. */
-export function listed(items: readonly string[], most = 3): string {
-  const shown = items.slice(0, most).join(', ');
-  return items.length > most ? `${shown} and ${items.length - most} more` : shown;
+export function listed(items: readonly string[], maxItems = 3): string {
+  const shown = items.slice(0, maxItems).join(', ');
+  return items.length > maxItems ? `${shown} and ${items.length - maxItems} more` : shown;
 }
 
 /** `a`, `a and b`, `a, b and c`, `a, b, c and 4 more`. */

@@ -2,7 +2,7 @@
  * Sends SYNC or PSYNC and passes the snapshot to a target, no faster than the target writes it. Afterwards the
  * connection is at the start of the replication stream.
  */
-import type { PayloadFrame } from '../../base/resp/payload-framing.js';
+import type { PayloadFrame } from '../../base/resp/snapshot-framing.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { WireConnection } from './wire-connection.js';
 import { SyncReply } from './sync-reply.js';

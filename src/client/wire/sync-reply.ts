@@ -2,7 +2,7 @@
  * Parses a master's answer to SYNC or PSYNC: a status line, the snapshot unless the stream continues, and the start
  * of the replication stream. Pure.
  */
-import { PayloadFraming, type PayloadFrame } from '../../base/resp/payload-framing.js';
+import { PayloadFraming, type PayloadFrame } from '../../base/resp/snapshot-framing.js';
 
 const LF = 10;
 

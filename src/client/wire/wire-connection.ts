@@ -8,7 +8,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import { TlsError } from '../../base/platform/tls.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import { ReplyReader, type WireReply } from '../../base/resp/reply-reader.js';
-import { SilenceLimit } from './silence-limit.js';
+import { ReadTimeout } from './read-timeout.js';
 
 export type ConnectionPlatform = Pick<Platform, 'network' | 'timers'>;
 
@@ -41,7 +41,7 @@ export interface BytesListener {
 
 export class WireConnection {
   /** The read timeout. It runs during {@link read} and {@link receiveBytes}, and a caller of {@link readMessage} may start it. */
-  readonly silence: SilenceLimit;
+  readonly silence: ReadTimeout;
   private readonly connection: Connection;
   private readonly reader = new ReplyReader();
   private lost: ConnectionLost | null = null;
@@ -55,7 +55,7 @@ export class WireConnection {
     timeoutMs: number | null,
     onSettled: (error: Error | null) => void,
   ) {
-    this.silence = new SilenceLimit(timers, timeoutMs, () => {
+    this.silence = new ReadTimeout(timers, timeoutMs, () => {
       const error = new ConnectionTimedOut();
       onSettled(error);
       this.end(error);

@@ -8,7 +8,7 @@ import type { BufferSource, SharedBuffer } from '../../base/resp/shared-buffer.j
 import type { Connection, Network, Timer, Timers } from '../../base/platform/platform.js';
 import type { KnownNode } from '../view/node.js';
 import { BusLink, MessageJoiner, type BusLinkHandler } from './link.js';
-import { LinkProof, type BusSecrets } from './link-proof.js';
+import { LinkAuthenticator, type BusSecrets } from './link-authenticator.js';
 
 /** The delay before the next attempt after a failed connection. (Redis: the next run of clusterCron) */
 const RETRY_MS = 100;
@@ -18,14 +18,14 @@ const RETRY_MS = 100;
 const SLOW_RETRY_MS = 2000;
 
 /** The send buffer limit of an incoming link. It carries only PONGs, and anybody can send the PINGs that cause them. */
-const MOST_UNREAD_REPLY_BYTES = 4 * 1024 * 1024;
+const MAX_UNREAD_REPLY_BYTES = 4 * 1024 * 1024;
 
 export interface BusHandler {
   /** The link to a node is connected. Its first message must be sent now. */
   onConnected(link: BusLink): void;
   onMessage(link: BusLink, bytes: Buffer): void;
   /** The peer sent invalid bytes or failed authentication. The link closes next. */
-  onGarbage(link: BusLink): void;
+  onProtocolError(link: BusLink): void;
   /** The link to a node broke, or could not be connected. */
   onLinkBroken(node: KnownNode, error: Error | null): void;
   /** The delay before reconnecting after {@link onLinkBroken}; null for the default. */
@@ -34,7 +34,7 @@ export interface BusHandler {
   mayRetrySlowly(node: KnownNode): boolean;
 }
 
-export interface BusParts {
+export interface BusDependencies {
   readonly buffers: BufferSource;
   readonly network: Network;
   readonly timers: Timers;
@@ -52,12 +52,12 @@ export class Bus implements BusLinkHandler {
   private readonly incoming = new Set<BusLink>();
   private readonly retries = new Map<KnownNode, Timer>();
   /** Links with messages to write at the end of this turn. */
-  private readonly unwritten = new Set<BusLink>();
+  private readonly unflushed = new Set<BusLink>();
   private isClosed = false;
   /** How often a link was closed because its send queue passed the limit. */
   linksOverLimit = 0;
 
-  constructor(private readonly parts: BusParts) {}
+  constructor(private readonly dependencies: BusDependencies) {}
 
   /** The link that this node has opened, or is opening, to another one. */
   linkTo(node: KnownNode): BusLink | null {
@@ -84,8 +84,15 @@ export class Bus implements BusLinkHandler {
     if (this.isClosed || this.outgoing.has(node) || node.hasNoAddress || node.host === '') return;
     this.retries.get(node)?.cancel();
     this.retries.delete(node);
-    const { network, nowMs, sourceAddress } = this.parts;
-    const link = new BusLink('to', node, nowMs(), this, this.parts.buffers, this.newProof(true));
+    const { network, nowMs, sourceAddress } = this.dependencies;
+    const link = new BusLink(
+      'to',
+      node,
+      nowMs(),
+      this,
+      this.dependencies.buffers,
+      this.newAuthenticator(true),
+    );
     this.outgoing.set(node, link);
     node.isLinked = true;
     const source = sourceAddress();
@@ -128,7 +135,7 @@ export class Bus implements BusLinkHandler {
   bind(link: BusLink, node: KnownNode): void {
     this.dropFrom(node);
     link.node = node;
-    if (this.retries.has(node) && this.parts.handler.mayRetrySlowly(node)) this.connect(node);
+    if (this.retries.has(node) && this.dependencies.handler.mayRetrySlowly(node)) this.connect(node);
   }
 
   /** Sends a message at the end of this turn at the latest. */
@@ -139,22 +146,21 @@ export class Bus implements BusLinkHandler {
   }
 
   private flushLater(link: BusLink): void {
-    if (this.unwritten.size === 0) this.parts.timers.endOfTurn(() => this.flush());
-    this.unwritten.add(link);
+    if (this.unflushed.size === 0) this.dependencies.timers.endOfTurn(() => this.flush());
+    this.unflushed.add(link);
   }
 
   /** Writes the collected messages. Closes links whose send buffer is above the limit. */
   flush(): void {
-    if (this.unwritten.size === 0) return;
-    const links = [...this.unwritten];
-    this.unwritten.clear();
-    const limitBytes = this.parts.sendLimitBytes();
+    if (this.unflushed.size === 0) return;
+    const links = [...this.unflushed];
+    this.unflushed.clear();
+    const limitBytes = this.dependencies.sendLimitBytes();
     const joiner = new MessageJoiner();
     for (const link of links) {
       link.flush(joiner);
       const isOverLimit = limitBytes > 0 && link.bufferedBytes > limitBytes;
-      if (!isOverLimit && (link.direction === 'to' || link.bufferedBytes <= MOST_UNREAD_REPLY_BYTES))
-        continue;
+      if (!isOverLimit && (link.direction === 'to' || link.bufferedBytes <= MAX_UNREAD_REPLY_BYTES)) continue;
       this.linksOverLimit++;
       this.closeLink(link);
     }
@@ -173,14 +179,14 @@ export class Bus implements BusLinkHandler {
       return;
     }
     connection.setNoDelay(true);
-    connection.setKeepAlive(this.parts.keepAliveSeconds());
+    connection.setKeepAlive(this.dependencies.keepAliveSeconds());
     const link = new BusLink(
       'from',
       null,
-      this.parts.nowMs(),
+      this.dependencies.nowMs(),
       this,
-      this.parts.buffers,
-      this.newProof(false),
+      this.dependencies.buffers,
+      this.newAuthenticator(false),
     );
     connection.handler = link;
     link.attach(connection);
@@ -191,17 +197,17 @@ export class Bus implements BusLinkHandler {
   onSecretsChanged(): void {
     for (const link of [...this.links()]) {
       // A link opened without secrets cannot authenticate later.
-      if (link.hasProof === this.hasSecrets) link.onSecretsChanged();
+      if (link.usesAuthentication === this.hasSecrets) link.onSecretsChanged();
       else this.closeLink(link);
     }
   }
 
   private get hasSecrets(): boolean {
-    return this.parts.secrets.accepted().length > 0;
+    return this.dependencies.secrets.accepted().length > 0;
   }
 
-  private newProof(isInitiator: boolean): LinkProof | null {
-    return this.hasSecrets ? new LinkProof(this.parts.secrets, isInitiator) : null;
+  private newAuthenticator(isInitiator: boolean): LinkAuthenticator | null {
+    return this.hasSecrets ? new LinkAuthenticator(this.dependencies.secrets, isInitiator) : null;
   }
 
   close(): void {
@@ -211,21 +217,21 @@ export class Bus implements BusLinkHandler {
     this.outgoing.clear();
     this.incoming.clear();
     this.retries.clear();
-    this.unwritten.clear();
+    this.unflushed.clear();
   }
 
   onConnected(link: BusLink): void {
-    this.parts.handler.onConnected(link);
+    this.dependencies.handler.onConnected(link);
     // Messages that waited for the connection leave at the end of this turn, too.
     this.flushLater(link);
   }
 
   onMessage(link: BusLink, bytes: Buffer): void {
-    this.parts.handler.onMessage(link, bytes);
+    this.dependencies.handler.onMessage(link, bytes);
   }
 
-  onGarbage(link: BusLink): void {
-    this.parts.handler.onGarbage(link);
+  onProtocolError(link: BusLink): void {
+    this.dependencies.handler.onProtocolError(link);
   }
 
   onClosed(link: BusLink, error: Error | null): void {
@@ -235,7 +241,7 @@ export class Bus implements BusLinkHandler {
     this.outgoing.delete(node);
     node.isLinked = false;
     // The delay prevents a tight loop with a peer that accepts connections and closes them immediately.
-    const { nowMs, timers, handler } = this.parts;
+    const { nowMs, timers, handler } = this.dependencies;
     const lived = link.isConnected && nowMs() - link.createdAtMs >= RETRY_MS;
     const retry = (): void => {
       this.retries.delete(node);

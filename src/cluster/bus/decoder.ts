@@ -6,7 +6,7 @@
  * an epoch or an offset out of range is refused and logged: a node that adopted the epoch could never hold an
  * election again. Reference: the bus of Redis Cluster 7.2.
  */
-import { payloadIn } from '../../base/resp/payload.js';
+import { payloadIn } from '../../base/resp/pubsub-payload.js';
 import { LAST_EPOCH, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
 import { SLOT_BITMAP_BYTES } from '../view/slots.js';
@@ -14,22 +14,22 @@ import {
   EXTENSION_HEADER_BYTES,
   ExtensionType,
   GOSSIP_ENTRY_BYTES,
-  GossipAt,
+  GossipOffset,
   HEADER_BYTES,
   HOST_BYTES,
-  HANDICAP_SHIFT,
-  HeaderAt,
+  ELECTION_PENALTY_SHIFT,
+  HeaderOffset,
   ID_BYTES,
   MODULE_HEAD_BYTES,
   MessageFlag,
-  OwnFlag,
+  VedetteFlag,
   PROTOCOL_VERSION,
   PUBLISH_HEAD_BYTES,
   UPDATE_BYTES,
   RedisExtensionType,
   VALKEY_NODE_FLAGS,
   ValkeyExtensionType,
-} from './layout.js';
+} from './wire-format.js';
 import {
   MESSAGE_TYPES,
   type ClientAddress,
@@ -53,11 +53,11 @@ export type Decoded =
   /** An impossible value; `reason` is for the log. */
   | { readonly outcome: 'refused'; readonly reason: string };
 
-const ID_FORM = /^[0-9a-z]{40}$/;
-const HOST_FORM = /^[0-9A-Za-z.:_%-]*$/;
-const HOSTNAME_FORM = /^[0-9A-Za-z.-]{0,255}$/;
+const ID_PATTERN = /^[0-9a-z]{40}$/;
+const HOST_PATTERN = /^[0-9A-Za-z.:_%-]*$/;
+const HOSTNAME_PATTERN = /^[0-9A-Za-z.-]{0,255}$/;
 /** Without control characters, and without characters that have a meaning in nodes.conf. */
-const HUMAN_NAME_FORM = /^[^!#$%&()*+:;<>?@[\]^{|}~ ,="\\\x00-\x1f\x7f]*$/;
+const HUMAN_NAME_PATTERN = /^[^!#$%&()*+:;<>?@[\]^{|}~ ,="\\\x00-\x1f\x7f]*$/;
 
 /**
  * @param bytes one complete message, at least as long as a header. The bitmaps in the result are views of these bytes, so a caller that
@@ -65,8 +65,8 @@ const HUMAN_NAME_FORM = /^[^!#$%&()*+:;<>?@[\]^{|}~ ,="\\\x00-\x1f\x7f]*$/;
  * @param minRangeBytes a published message of at least this size is also returned as a view
  */
 export function decodeMessage(bytes: Buffer, minRangeBytes = Infinity): Decoded {
-  if (bytes.readUInt16BE(HeaderAt.version) !== PROTOCOL_VERSION) return { outcome: 'other-version' };
-  const typeNumber = bytes.readUInt16BE(HeaderAt.type);
+  if (bytes.readUInt16BE(HeaderOffset.version) !== PROTOCOL_VERSION) return { outcome: 'other-version' };
+  const typeNumber = bytes.readUInt16BE(HeaderOffset.type);
   const type: MessageType | undefined = MESSAGE_TYPES[typeNumber];
   if (type === undefined) {
     const header = readHeader(bytes);
@@ -112,9 +112,9 @@ function expectedLength(bytes: Buffer, type: MessageType): number {
 
 /** The end of gossip and extensions. It differs from the message's length if one of them does not fit. */
 function endOfExtensions(bytes: Buffer): number {
-  let at = HEADER_BYTES + bytes.readUInt16BE(HeaderAt.gossipCount) * GOSSIP_ENTRY_BYTES;
-  if ((bytes[HeaderAt.messageFlags] & MessageFlag.extensions) === 0) return at;
-  for (let left = bytes.readUInt16BE(HeaderAt.extensionCount); left > 0; left--) {
+  let at = HEADER_BYTES + bytes.readUInt16BE(HeaderOffset.gossipCount) * GOSSIP_ENTRY_BYTES;
+  if ((bytes[HeaderOffset.messageFlags] & MessageFlag.extensions) === 0) return at;
+  for (let left = bytes.readUInt16BE(HeaderOffset.extensionCount); left > 0; left--) {
     if (at + EXTENSION_HEADER_BYTES > bytes.length) return at + EXTENSION_HEADER_BYTES;
     const length = bytes.readUInt32BE(at);
     if (length < EXTENSION_HEADER_BYTES || length % 8 !== 0) return -1;
@@ -124,40 +124,40 @@ function endOfExtensions(bytes: Buffer): number {
 }
 
 function readHeader(bytes: Buffer): MessageHeader | string {
-  const sender = readId(bytes, HeaderAt.sender);
+  const sender = readId(bytes, HeaderOffset.sender);
   if (sender === null) return 'the sender has no valid id';
-  const currentEpoch = readEpoch(bytes, HeaderAt.currentEpoch);
-  const configEpoch = readEpoch(bytes, HeaderAt.configEpoch);
+  const currentEpoch = readEpoch(bytes, HeaderOffset.currentEpoch);
+  const configEpoch = readEpoch(bytes, HeaderOffset.configEpoch);
   if (currentEpoch === null || configEpoch === null) return `${sender} sends an epoch beyond ${LAST_EPOCH}`;
-  const offset = bytes.readBigUInt64BE(HeaderAt.offset);
+  const offset = bytes.readBigUInt64BE(HeaderOffset.offset);
   if (offset > BigInt(Number.MAX_SAFE_INTEGER)) return `${sender} sends a replication offset of ${offset}`;
-  const messageFlags = bytes[HeaderAt.messageFlags];
+  const messageFlags = bytes[HeaderOffset.messageFlags];
   return {
-    port: bytes.readUInt16BE(HeaderAt.port),
-    secondaryPort: bytes.readUInt16BE(HeaderAt.secondaryPort),
-    busPort: bytes.readUInt16BE(HeaderAt.busPort),
+    port: bytes.readUInt16BE(HeaderOffset.port),
+    secondaryPort: bytes.readUInt16BE(HeaderOffset.secondaryPort),
+    busPort: bytes.readUInt16BE(HeaderOffset.busPort),
     currentEpoch,
     configEpoch,
     offset: Number(offset),
     sender,
-    slots: bitmapAt(bytes, HeaderAt.slots),
-    masterId: readId(bytes, HeaderAt.master),
-    host: readForm(bytes, HeaderAt.host, HOST_BYTES, HOST_FORM),
-    flags: bytes.readUInt16BE(HeaderAt.flags),
-    isServing: bytes[HeaderAt.state] === 0,
-    handicap: bytes[HeaderAt.ownFlags] >> HANDICAP_SHIFT,
-    isInPreferredZone: (bytes[HeaderAt.ownFlags] & OwnFlag.preferredZone) !== 0,
-    cannotWrite: (bytes[HeaderAt.ownFlags] & OwnFlag.cannotWrite) !== 0,
-    shardElections: shardElectionsIn(bytes[HeaderAt.ownFlags]),
+    slots: bitmapAt(bytes, HeaderOffset.slots),
+    masterId: readId(bytes, HeaderOffset.master),
+    host: readValidatedText(bytes, HeaderOffset.host, HOST_BYTES, HOST_PATTERN),
+    flags: bytes.readUInt16BE(HeaderOffset.flags),
+    isServing: bytes[HeaderOffset.state] === 0,
+    electionPenalty: bytes[HeaderOffset.ownFlags] >> ELECTION_PENALTY_SHIFT,
+    isInPreferredZone: (bytes[HeaderOffset.ownFlags] & VedetteFlag.preferredZone) !== 0,
+    cannotWrite: (bytes[HeaderOffset.ownFlags] & VedetteFlag.cannotWrite) !== 0,
+    shardElections: shardElectionsIn(bytes[HeaderOffset.ownFlags]),
     isPaused: (messageFlags & MessageFlag.paused) !== 0,
     isForced: (messageFlags & MessageFlag.forceAck) !== 0,
     knowsExtensions: (messageFlags & MessageFlag.extensions) !== 0,
   };
 }
 
-function shardElectionsIn(ownFlags: number): MessageHeader['shardElections'] {
-  if ((ownFlags & OwnFlag.shardElections) === 0) return 'unsupported';
-  return (ownFlags & OwnFlag.leadsShard) === 0 ? 'supported' : 'leading';
+function shardElectionsIn(vedetteFlags: number): MessageHeader['shardElections'] {
+  if ((vedetteFlags & VedetteFlag.shardElections) === 0) return 'unsupported';
+  return (vedetteFlags & VedetteFlag.leadsShard) === 0 ? 'supported' : 'leading';
 }
 
 function readBody(
@@ -171,7 +171,7 @@ function readBody(
     case 'pong':
     case 'meet': {
       const gossip = readGossip(bytes);
-      const extensionsAt = HEADER_BYTES + bytes.readUInt16BE(HeaderAt.gossipCount) * GOSSIP_ENTRY_BYTES;
+      const extensionsAt = HEADER_BYTES + bytes.readUInt16BE(HeaderOffset.gossipCount) * GOSSIP_ENTRY_BYTES;
       return { type, gossip, extensions: readExtensions(bytes, extensionsAt, unknownExtensions) };
     }
     case 'fail': {
@@ -211,20 +211,20 @@ function readBody(
 /** Skips entries without a valid id. */
 function readGossip(bytes: Buffer): GossipEntry[] {
   const entries: GossipEntry[] = [];
-  const count = bytes.readUInt16BE(HeaderAt.gossipCount);
+  const count = bytes.readUInt16BE(HeaderOffset.gossipCount);
   for (let index = 0; index < count; index++) {
     const at = HEADER_BYTES + index * GOSSIP_ENTRY_BYTES;
-    const id = readId(bytes, at + GossipAt.id);
+    const id = readId(bytes, at + GossipOffset.id);
     if (id === null) continue;
     entries.push({
       id,
-      pingSentSeconds: bytes.readUInt32BE(at + GossipAt.pingSent),
-      pongReceivedSeconds: bytes.readUInt32BE(at + GossipAt.pongReceived),
-      host: readForm(bytes, at + GossipAt.host, HOST_BYTES, HOST_FORM),
-      port: bytes.readUInt16BE(at + GossipAt.port),
-      busPort: bytes.readUInt16BE(at + GossipAt.busPort),
-      secondaryPort: bytes.readUInt16BE(at + GossipAt.secondaryPort),
-      flags: bytes.readUInt16BE(at + GossipAt.flags),
+      pingSentSeconds: bytes.readUInt32BE(at + GossipOffset.pingSent),
+      pongReceivedSeconds: bytes.readUInt32BE(at + GossipOffset.pongReceived),
+      host: readValidatedText(bytes, at + GossipOffset.host, HOST_BYTES, HOST_PATTERN),
+      port: bytes.readUInt16BE(at + GossipOffset.port),
+      busPort: bytes.readUInt16BE(at + GossipOffset.busPort),
+      secondaryPort: bytes.readUInt16BE(at + GossipOffset.secondaryPort),
+      flags: bytes.readUInt16BE(at + GossipOffset.flags),
     });
   }
   return entries;
@@ -236,7 +236,7 @@ function readExtensions(bytes: Buffer, startAt: number, unknown: number[]): Exte
   let humanName = '';
   let shardId: string | null = null;
   const forgotten: ForgottenNode[] = [];
-  const isValkey = (bytes.readUInt16BE(HeaderAt.flags) & VALKEY_NODE_FLAGS) !== 0;
+  const isValkey = (bytes.readUInt16BE(HeaderOffset.flags) & VALKEY_NODE_FLAGS) !== 0;
   const forClients: ClientAddress = {};
   for (let at = startAt; at < bytes.length;) {
     const length = bytes.readUInt32BE(at);
@@ -245,10 +245,10 @@ function readExtensions(bytes: Buffer, startAt: number, unknown: number[]): Exte
     const type = bytes.readUInt16BE(at + 4);
     switch (type) {
       case ExtensionType.hostname:
-        hostname = readForm(bytes, dataAt, dataBytes, HOSTNAME_FORM);
+        hostname = readValidatedText(bytes, dataAt, dataBytes, HOSTNAME_PATTERN);
         break;
       case ExtensionType.humanName:
-        humanName = readForm(bytes, dataAt, dataBytes, HUMAN_NAME_FORM);
+        humanName = readValidatedText(bytes, dataAt, dataBytes, HUMAN_NAME_PATTERN);
         break;
       case ExtensionType.forgottenNode: {
         const id = dataBytes < ID_BYTES + 8 ? null : readId(bytes, dataAt);
@@ -273,7 +273,7 @@ function readExtensions(bytes: Buffer, startAt: number, unknown: number[]): Exte
 
 /** Returns false for an unknown type. An empty or invalid part of the address is left out. */
 function readValkeyExtension(type: number, data: Buffer, address: ClientAddress): boolean {
-  const host = readForm(data, 0, Math.min(data.length, HOST_BYTES), HOST_FORM);
+  const host = readValidatedText(data, 0, Math.min(data.length, HOST_BYTES), HOST_PATTERN);
   const port = data.length < 2 ? 0 : data.readUInt16BE(0);
   switch (type) {
     case ValkeyExtensionType.clientIpv4:
@@ -301,11 +301,11 @@ function readEpoch(bytes: Buffer, at: number): Epoch | null {
 function readId(bytes: Buffer, at: number): NodeId | null {
   if (bytes[at] === 0) return null;
   const text = bytes.latin1Slice(at, at + ID_BYTES);
-  return ID_FORM.test(text) ? toNodeId(text) : null;
+  return ID_PATTERN.test(text) ? toNodeId(text) : null;
 }
 
 /** The text up to the first zero byte; empty if it does not match `form`. */
-function readForm(bytes: Buffer, at: number, fieldBytes: number, form: RegExp): string {
+function readValidatedText(bytes: Buffer, at: number, fieldBytes: number, form: RegExp): string {
   let end = at;
   while (end < at + fieldBytes && bytes[end] !== 0) end++;
   const text = bytes.latin1Slice(at, end);

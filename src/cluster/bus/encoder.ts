@@ -1,23 +1,23 @@
 /** Encodes messages of the bus. decoder.ts is the counterpart. */
-import { copyPayload } from '../../base/resp/payload.js';
+import { copyPayload } from '../../base/resp/pubsub-payload.js';
 import type { NodeId } from '../../failover/identity.js';
 import {
   EXTENSION_HEADER_BYTES,
   ExtensionType,
   GOSSIP_ENTRY_BYTES,
-  GossipAt,
+  GossipOffset,
   HEADER_BYTES,
   HOST_BYTES,
-  HANDICAP_SHIFT,
-  HeaderAt,
+  ELECTION_PENALTY_SHIFT,
+  HeaderOffset,
   ID_BYTES,
   MessageFlag,
-  OwnFlag,
+  VedetteFlag,
   PROTOCOL_VERSION,
   PUBLISH_HEAD_BYTES,
   SIGNATURE,
   UPDATE_BYTES,
-} from './layout.js';
+} from './wire-format.js';
 import {
   typeNumberOf,
   type Extensions,
@@ -33,18 +33,18 @@ export function lengthWithoutExtensions(body: MessageBody): number {
 }
 
 /** @param target the buffer to encode into; by default a new one */
-export function encodeMessage({ header, body }: Message, room?: Buffer): Buffer {
+export function encodeMessage({ header, body }: Message, target?: Buffer): Buffer {
   const extensions = 'extensions' in body ? encodeExtensions(body.extensions) : [];
   const length = lengthWithoutExtensions(body) + totalLength(extensions);
   // Allocate from Node's pool, because a separate allocation costs more than the rest of a PUBLISH.
-  const bytes = room?.subarray(0, length) ?? Buffer.allocUnsafe(length);
+  const bytes = target?.subarray(0, length) ?? Buffer.allocUnsafe(length);
   bytes.fill(0, 0, 'message' in body ? HEADER_BYTES : length);
   writeHeader(bytes, header);
-  bytes.writeUInt16BE(typeNumberOf(body.type), HeaderAt.type);
+  bytes.writeUInt16BE(typeNumberOf(body.type), HeaderOffset.type);
   writePayload(bytes, body);
   if ('gossip' in body) {
-    bytes.writeUInt16BE(body.gossip.length, HeaderAt.gossipCount);
-    bytes.writeUInt16BE(extensions.length, HeaderAt.extensionCount);
+    bytes.writeUInt16BE(body.gossip.length, HeaderOffset.gossipCount);
+    bytes.writeUInt16BE(extensions.length, HeaderOffset.extensionCount);
     let at = HEADER_BYTES + body.gossip.length * GOSSIP_ENTRY_BYTES;
     for (const extension of extensions) {
       extension.copy(bytes, at);
@@ -76,31 +76,31 @@ function payloadBytes(body: MessageBody): number {
 }
 
 function writeHeader(bytes: Buffer, header: MessageHeader): void {
-  bytes.latin1Write(SIGNATURE, HeaderAt.signature, SIGNATURE.length);
-  bytes.writeUInt32BE(bytes.length, HeaderAt.totalLength);
-  bytes.writeUInt16BE(PROTOCOL_VERSION, HeaderAt.version);
-  bytes.writeUInt16BE(header.port, HeaderAt.port);
-  bytes.writeBigUInt64BE(header.currentEpoch, HeaderAt.currentEpoch);
-  bytes.writeBigUInt64BE(header.configEpoch, HeaderAt.configEpoch);
-  bytes.writeBigUInt64BE(BigInt(header.offset), HeaderAt.offset);
-  writeId(bytes, header.sender, HeaderAt.sender);
-  bytes.set(header.slots, HeaderAt.slots);
-  if (header.masterId !== null) writeId(bytes, header.masterId, HeaderAt.master);
-  writeText(bytes, header.host, HeaderAt.host, HOST_BYTES);
-  bytes.writeUInt16BE(header.secondaryPort, HeaderAt.secondaryPort);
-  bytes.writeUInt16BE(header.busPort, HeaderAt.busPort);
-  bytes.writeUInt16BE(header.flags, HeaderAt.flags);
-  bytes[HeaderAt.state] = header.isServing ? 0 : 1;
-  bytes[HeaderAt.messageFlags] =
+  bytes.latin1Write(SIGNATURE, HeaderOffset.signature, SIGNATURE.length);
+  bytes.writeUInt32BE(bytes.length, HeaderOffset.totalLength);
+  bytes.writeUInt16BE(PROTOCOL_VERSION, HeaderOffset.version);
+  bytes.writeUInt16BE(header.port, HeaderOffset.port);
+  bytes.writeBigUInt64BE(header.currentEpoch, HeaderOffset.currentEpoch);
+  bytes.writeBigUInt64BE(header.configEpoch, HeaderOffset.configEpoch);
+  bytes.writeBigUInt64BE(BigInt(header.offset), HeaderOffset.offset);
+  writeId(bytes, header.sender, HeaderOffset.sender);
+  bytes.set(header.slots, HeaderOffset.slots);
+  if (header.masterId !== null) writeId(bytes, header.masterId, HeaderOffset.master);
+  writeText(bytes, header.host, HeaderOffset.host, HOST_BYTES);
+  bytes.writeUInt16BE(header.secondaryPort, HeaderOffset.secondaryPort);
+  bytes.writeUInt16BE(header.busPort, HeaderOffset.busPort);
+  bytes.writeUInt16BE(header.flags, HeaderOffset.flags);
+  bytes[HeaderOffset.state] = header.isServing ? 0 : 1;
+  bytes[HeaderOffset.messageFlags] =
     (header.isPaused ? MessageFlag.paused : 0) |
     (header.isForced ? MessageFlag.forceAck : 0) |
     (header.knowsExtensions ? MessageFlag.extensions : 0);
-  bytes[HeaderAt.ownFlags] =
-    (header.handicap << HANDICAP_SHIFT) |
-    (header.isInPreferredZone ? OwnFlag.preferredZone : 0) |
-    (header.cannotWrite ? OwnFlag.cannotWrite : 0) |
-    (header.shardElections === 'unsupported' ? 0 : OwnFlag.shardElections) |
-    (header.shardElections === 'leading' ? OwnFlag.leadsShard : 0);
+  bytes[HeaderOffset.ownFlags] =
+    (header.electionPenalty << ELECTION_PENALTY_SHIFT) |
+    (header.isInPreferredZone ? VedetteFlag.preferredZone : 0) |
+    (header.cannotWrite ? VedetteFlag.cannotWrite : 0) |
+    (header.shardElections === 'unsupported' ? 0 : VedetteFlag.shardElections) |
+    (header.shardElections === 'leading' ? VedetteFlag.leadsShard : 0);
 }
 
 function writePayload(bytes: Buffer, body: MessageBody): void {
@@ -137,14 +137,14 @@ function writePayload(bytes: Buffer, body: MessageBody): void {
 }
 
 function writeGossip(bytes: Buffer, entry: GossipEntry, at: number): void {
-  writeId(bytes, entry.id, at + GossipAt.id);
-  bytes.writeUInt32BE(entry.pingSentSeconds >>> 0, at + GossipAt.pingSent);
-  bytes.writeUInt32BE(entry.pongReceivedSeconds >>> 0, at + GossipAt.pongReceived);
-  writeText(bytes, entry.host, at + GossipAt.host, HOST_BYTES);
-  bytes.writeUInt16BE(entry.port, at + GossipAt.port);
-  bytes.writeUInt16BE(entry.busPort, at + GossipAt.busPort);
-  bytes.writeUInt16BE(entry.flags, at + GossipAt.flags);
-  bytes.writeUInt16BE(entry.secondaryPort, at + GossipAt.secondaryPort);
+  writeId(bytes, entry.id, at + GossipOffset.id);
+  bytes.writeUInt32BE(entry.pingSentSeconds >>> 0, at + GossipOffset.pingSent);
+  bytes.writeUInt32BE(entry.pongReceivedSeconds >>> 0, at + GossipOffset.pongReceived);
+  writeText(bytes, entry.host, at + GossipOffset.host, HOST_BYTES);
+  bytes.writeUInt16BE(entry.port, at + GossipOffset.port);
+  bytes.writeUInt16BE(entry.busPort, at + GossipOffset.busPort);
+  bytes.writeUInt16BE(entry.flags, at + GossipOffset.flags);
+  bytes.writeUInt16BE(entry.secondaryPort, at + GossipOffset.secondaryPort);
 }
 
 /** Encodes the ping extensions in the order of their type numbers. Empty names are left out. */

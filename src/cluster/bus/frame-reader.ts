@@ -4,13 +4,19 @@
  * It parses only the start of each message, and allocates in proportion to the received bytes, not to an announced length. After invalid
  * bytes, or an announced length above the limit, the stream is unusable.
  */
-import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { UNSHARED_BUFFERS } from '../../base/resp/shared-buffer.js';
-import { HEADER_BYTES, HeaderAt, MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES, SIGNATURE } from './layout.js';
+import {
+  HEADER_BYTES,
+  HeaderOffset,
+  MAX_MESSAGE_BYTES,
+  MAX_PUBLISH_BYTES,
+  SIGNATURE,
+} from './wire-format.js';
 import { MESSAGE_TYPES } from './message.js';
 
 /** The length of the header up to and including the type, which determines the maximum length of the message. */
-const HEAD_BYTES = HeaderAt.type + 2;
+const HEAD_BYTES = HeaderOffset.type + 2;
 const SIGNATURE_NUMBER = Buffer.from(SIGNATURE, 'latin1').readUInt32BE(0);
 /** The buffer of an incomplete message is at most so many times as large as the received bytes. */
 const RESERVE_FACTOR = 8;
@@ -80,9 +86,9 @@ export class FrameReader {
 
 /** The length of the message that begins here; null if this is not a message. */
 function lengthOf(bytes: Buffer): number | null {
-  if (bytes.readUInt32BE(HeaderAt.signature) !== SIGNATURE_NUMBER) return null;
-  const length = bytes.readUInt32BE(HeaderAt.totalLength);
-  const type = MESSAGE_TYPES[bytes.readUInt16BE(HeaderAt.type)];
+  if (bytes.readUInt32BE(HeaderOffset.signature) !== SIGNATURE_NUMBER) return null;
+  const length = bytes.readUInt32BE(HeaderOffset.totalLength);
+  const type = MESSAGE_TYPES[bytes.readUInt16BE(HeaderOffset.type)];
   const carriesUserData = type === 'publish' || type === 'publishshard' || type === 'module';
   return length < HEADER_BYTES || length > (carriesUserData ? MAX_PUBLISH_BYTES : MAX_MESSAGE_BYTES)
     ? null

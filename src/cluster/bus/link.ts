@@ -12,8 +12,8 @@ import { writeAll } from '../../base/platform/write-all.js';
 import { releaseAll, UNSHARED_BUFFERS, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { KnownNode } from '../view/node.js';
 import { FrameReader } from './frame-reader.js';
-import { MAX_MESSAGE_BYTES } from './layout.js';
-import { isProofFrame, type LinkProof } from './link-proof.js';
+import { MAX_MESSAGE_BYTES } from './wire-format.js';
+import { isAuthFrame, type LinkAuthenticator } from './link-authenticator.js';
 
 export interface BusLinkHandler {
   /** A `to` link is connected. Its first message must be sent now. */
@@ -21,7 +21,7 @@ export interface BusLinkHandler {
   /** A complete message. The bytes are valid only during the call. */
   onMessage(link: BusLink, bytes: Buffer): void;
   /** The peer sent invalid bytes or failed authentication. The link closes next. */
-  onGarbage(link: BusLink): void;
+  onProtocolError(link: BusLink): void;
   /** The connection is closed. Not called after {@link BusLink.close}. */
   onClosed(link: BusLink, error: Error | null): void;
 }
@@ -49,7 +49,7 @@ export class BusLink implements ConnectionHandler {
   node: KnownNode | null;
   /** For a `to` link: the connection is established, and the peer is authenticated. */
   isConnected: boolean;
-  isAdmitted: boolean;
+  isAuthenticated: boolean;
   private isEstablished: boolean;
   /** Messages received before authentication has finished, from a peer whose secrets are optional. */
   private readonly earlyMessages: Buffer[] = [];
@@ -69,12 +69,12 @@ export class BusLink implements ConnectionHandler {
     readonly createdAtMs: number,
     private readonly handler: BusLinkHandler,
     memory = UNSHARED_BUFFERS,
-    private readonly proof: LinkProof | null = null,
+    private readonly proof: LinkAuthenticator | null = null,
   ) {
     this.reader = new FrameReader(memory);
     this.node = node;
     this.isConnected = this.isEstablished = direction === 'from';
-    this.isAdmitted = proof === null || proof.verdict === 'admitted';
+    this.isAuthenticated = proof === null || proof.verdict === 'admitted';
   }
 
   /** Sets the connection, or destroys it if the link is already closed. */
@@ -100,7 +100,7 @@ export class BusLink implements ConnectionHandler {
     return this.reader.heldBytes;
   }
 
-  get hasProof(): boolean {
+  get usesAuthentication(): boolean {
     return this.proof !== null;
   }
 
@@ -148,7 +148,7 @@ export class BusLink implements ConnectionHandler {
     if (this.isClosed) return;
     this.isEstablished = true;
     if (this.proof !== null) this.connection?.write(this.proof.frame());
-    if (this.isAdmitted) this.begin();
+    if (this.isAuthenticated) this.begin();
   }
 
   /** Authenticates again with the current secrets, and closes the link if the peer knows none of them. */
@@ -156,7 +156,7 @@ export class BusLink implements ConnectionHandler {
     const { proof } = this;
     if (proof === null || this.isClosed) return;
     if (proof.hasPeerChallenge) this.connection?.write(proof.frame());
-    this.judge(proof);
+    this.applyAuthResult(proof);
   }
 
   onData(chunk: Buffer): void {
@@ -167,7 +167,8 @@ export class BusLink implements ConnectionHandler {
       return !this.isClosed;
     });
     // Only a known node may exceed this size, with a published message.
-    const isTooLong = (this.node === null || !this.isAdmitted) && this.reader.heldBytes > MAX_MESSAGE_BYTES;
+    const isTooLong =
+      (this.node === null || !this.isAuthenticated) && this.reader.heldBytes > MAX_MESSAGE_BYTES;
     if ((!isStream || isTooLong) && !this.isClosed) this.refuse();
   }
 
@@ -176,33 +177,33 @@ export class BusLink implements ConnectionHandler {
   }
 
   onEnd(): void {
-    this.lose();
+    this.closeAndNotify();
   }
 
   onClose(error: Error | null): void {
     releaseAll(this.sentHolds);
-    this.lose(error);
+    this.closeAndNotify(error);
   }
 
-  private receive(bytes: Buffer, proof: LinkProof): void {
-    if (isProofFrame(bytes)) {
+  private receive(bytes: Buffer, proof: LinkAuthenticator): void {
+    if (isAuthFrame(bytes)) {
       const isFirst = !proof.hasPeerChallenge;
-      proof.take(bytes);
+      proof.receive(bytes);
       if (isFirst) this.connection?.write(proof.frame());
-      this.judge(proof);
-    } else if (this.isAdmitted) this.handler.onMessage(this, bytes);
+      this.applyAuthResult(proof);
+    } else if (this.isAuthenticated) this.handler.onMessage(this, bytes);
     else if (!proof.hasPeerChallenge) this.refuse();
     else if ((this.earlyBytes += bytes.length) <= MAX_WAITING_BYTES)
       this.earlyMessages.push(Buffer.from(bytes));
   }
 
-  private judge({ verdict }: LinkProof): void {
-    const wasAdmitted = this.isAdmitted;
-    this.isAdmitted = verdict === 'admitted';
+  private applyAuthResult({ verdict }: LinkAuthenticator): void {
+    const wasAdmitted = this.isAuthenticated;
+    this.isAuthenticated = verdict === 'admitted';
     if (verdict === 'refused') return this.refuse();
-    if (wasAdmitted === this.isAdmitted) return;
+    if (wasAdmitted === this.isAuthenticated) return;
     // Authentication has become mandatory, so the peer has to reconnect.
-    if (wasAdmitted) return this.lose();
+    if (wasAdmitted) return this.closeAndNotify();
     if (this.isEstablished && !this.isConnected) this.begin();
     for (const bytes of this.earlyMessages.splice(0)) if (!this.isClosed) this.handler.onMessage(this, bytes);
   }
@@ -217,11 +218,11 @@ export class BusLink implements ConnectionHandler {
   }
 
   private refuse(): void {
-    this.handler.onGarbage(this);
-    this.lose();
+    this.handler.onProtocolError(this);
+    this.closeAndNotify();
   }
 
-  private lose(error: Error | null = null): void {
+  private closeAndNotify(error: Error | null = null): void {
     if (this.isClosed) return;
     this.close();
     this.handler.onClosed(this, error);

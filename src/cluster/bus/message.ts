@@ -1,7 +1,7 @@
 /**
  * The messages of the cluster bus in decoded form. Reference: the bus of Redis Cluster 7.2.
  */
-import type { Payload } from '../../base/resp/payload.js';
+import type { Payload } from '../../base/resp/pubsub-payload.js';
 import type { Epoch } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/identity.js';
 import type { ShardElections } from '../view/node.js';
@@ -68,7 +68,7 @@ export interface MessageHeader {
   /** The sender is in the zone that it prefers for masters. */
   readonly isInPreferredZone: boolean;
   /** The sender's `durable-handicap`. */
-  readonly handicap: number;
+  readonly electionPenalty: number;
   /** The sender refuses writes, because its disk fails or its durable shard does not acknowledge them. */
   readonly cannotWrite: boolean;
   readonly shardElections: ShardElections;

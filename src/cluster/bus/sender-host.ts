@@ -13,12 +13,12 @@ const SIDECAR_IPV6 = '::6';
 export function senderHost(
   { direction, remoteAddress, localAddress }: Pick<BusLink, 'direction' | 'remoteAddress' | 'localAddress'>,
   header: Pick<MessageHeader, 'host' | 'busPort'>,
-  ownBusPort: number,
+  localBusPort: number,
 ): string {
   if (header.host !== '') return header.host;
   const isFromHere =
     remoteAddress === localAddress ||
     remoteAddress === SIDECAR_IPV6 ||
     (isLoopbackHost(remoteAddress) && !isLoopbackHost(localAddress));
-  return direction === 'from' && isFromHere && header.busPort === ownBusPort ? '' : remoteAddress;
+  return direction === 'from' && isFromHere && header.busPort === localBusPort ? '' : remoteAddress;
 }

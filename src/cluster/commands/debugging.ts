@@ -1,6 +1,6 @@
 /** DEBUG CLUSTERLINK and DEBUG DROP-CLUSTER-PACKET-FILTER: faults of the bus for tests. */
 import { integerArgument } from '../../engine/commands/arguments.js';
-import { wrongSubcommandUse } from '../../engine/commands/subcommand-use.js';
+import { subcommandError } from '../../engine/commands/subcommand-error.js';
 import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { nodeArgument, type SubcommandContext } from './subcommand.js';
@@ -11,7 +11,7 @@ const NO_CLUSTER = 'ERR Debug option only available for cluster mode enabled set
 export function killLinks(client: Client, context: SubcommandContext | null, args: readonly string[]): void {
   const { reply } = client;
   if (args.length !== 5 || !isWord(args[2], 'kill')) {
-    reply.error(wrongSubcommandUse('debug', args[1]));
+    reply.error(subcommandError('debug', args[1]));
     return;
   }
   if (context === null) {
@@ -37,7 +37,7 @@ export function dropMessages(
 ): void {
   const { reply } = client;
   if (args.length !== 3) {
-    reply.error(wrongSubcommandUse('debug', args[1]));
+    reply.error(subcommandError('debug', args[1]));
     return;
   }
   const type = integerArgument(client, args[2]);

@@ -39,9 +39,9 @@ export const epochSubcommands: readonly ClusterSubcommand[] = [
   subcommand(
     { name: 'saveconfig', arity: 2, summary: "Writes the node's file.", flags: CHANGE_FLAGS },
     ({ reply }, _args, { actions }) => {
-      const problem = actions.saveConfiguration();
-      if (problem === null) reply.ok();
-      else reply.error(`ERR error saving the cluster node config: ${problem}`);
+      const error = actions.saveConfiguration();
+      if (error === null) reply.ok();
+      else reply.error(`ERR error saving the cluster node config: ${error}`);
     },
   ),
 ];

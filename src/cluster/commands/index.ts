@@ -6,7 +6,7 @@ import { clusterHelp } from './help.js';
 import { inspectionSubcommands } from './inspection.js';
 import { membershipSubcommands } from './membership.js';
 import { slotAssignmentSubcommands } from './slot-assignment.js';
-import { flushSlotSubcommand, trimSlotsCommand } from './slot-emptying.js';
+import { flushSlotSubcommand, trimSlotsCommand } from './slot-flush.js';
 import { slotKeySubcommands } from './slot-keys.js';
 import { slotMigrationSubcommands } from './slot-migration.js';
 import { slotMoveSubcommands } from './slot-moves.js';

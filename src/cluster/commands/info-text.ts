@@ -24,7 +24,7 @@ export function clusterInfo(actions: ClusterActions): string {
   writeCounts(info, 'sent', messageCounts.sent);
   writeCounts(info, 'received', messageCounts.received);
   info.field('total_cluster_links_buffer_limit_exceeded', actions.linksOverLimit);
-  if (view.electsInShard) info.field('cluster_shard_elections', 1);
+  if (view.usesShardElections) info.field('cluster_shard_elections', 1);
   const reason = actions.reasonNotFailingOver;
   if (reason !== null) info.field('cluster_not_failing_over_reason', reason);
   return info.toString();

@@ -1,7 +1,7 @@
 /** Subcommands that add and remove nodes, and change their roles. */
 import { parseInteger } from '../../engine/commands/arguments.js';
 import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
-import { wrongSubcommandUse } from '../../engine/commands/subcommand-use.js';
+import { subcommandError } from '../../engine/commands/subcommand-error.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -78,7 +78,7 @@ export const membershipSubcommands: readonly ClusterSubcommand[] = [
 function meet(client: Client, args: readonly string[], { actions }: SubcommandContext): void {
   const { reply } = client;
   if (args.length > 5) {
-    reply.error(wrongSubcommandUse('cluster', args[1]));
+    reply.error(subcommandError('cluster', args[1]));
     return;
   }
   const [, , host, portText, busPortText] = args;
@@ -154,14 +154,14 @@ function failOver({ reply, server }: Client, args: readonly string[], { actions 
   const confirmsMaster =
     acceptsLoss && kind === 'takeover' && server.config.values['min-replicas-to-acknowledge'] > 0;
   if (args.length > 3 && !acceptsLoss) {
-    reply.error(wrongSubcommandUse('cluster', args[1]));
+    reply.error(subcommandError('cluster', args[1]));
   } else if (kind === null) {
     reply.error(SYNTAX_ERROR);
   } else if (myself.isMaster && !confirmsMaster) {
     reply.error('ERR You should send CLUSTER FAILOVER to a replica');
   } else if (!myself.isMaster && myself.master === null) {
     reply.error("ERR I'm a replica but my master is unknown to me");
-  } else if (kind === 'coordinated' && !canAskMaster(actions)) {
+  } else if (kind === 'coordinated' && !canReachMaster(actions)) {
     reply.error('ERR Master is down or failed, please use CLUSTER FAILOVER FORCE');
   } else {
     actions.failOver(kind, acceptsLoss);
@@ -175,7 +175,7 @@ function failoverKind(option: string | undefined): ManualFailoverKind | null {
   return isWord(option, 'takeover') ? 'takeover' : null;
 }
 
-function canAskMaster({ view }: ClusterActions): boolean {
+function canReachMaster({ view }: ClusterActions): boolean {
   const { master } = view.myself;
   return master !== null && master.health !== 'failed' && master.isLinked;
 }
@@ -183,7 +183,7 @@ function canAskMaster({ view }: ClusterActions): boolean {
 function reset(client: Client, args: readonly string[], { actions, server }: SubcommandContext): void {
   const { reply } = client;
   if (args.length > 3) {
-    reply.error(wrongSubcommandUse('cluster', args[1]));
+    reply.error(subcommandError('cluster', args[1]));
     return;
   }
   const [, , option = 'soft'] = args;

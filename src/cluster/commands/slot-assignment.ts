@@ -126,9 +126,9 @@ function change(
   if (slots === null) return;
   const { actions, server } = context;
   const { view } = actions;
-  const problem = problemWith(actions, what, slots);
-  if (problem !== null) {
-    client.reply.error(problem);
+  const error = validationError(actions, what, slots);
+  if (error !== null) {
+    client.reply.error(error);
     return;
   }
   for (const slot of slots) {
@@ -141,7 +141,7 @@ function change(
   whenCommitted(client, context, () => client.reply.ok());
 }
 
-function problemWith({ view }: ClusterActions, what: Change, slots: readonly Slot[]): string | null {
+function validationError({ view }: ClusterActions, what: Change, slots: readonly Slot[]): string | null {
   const seen = new Set<Slot>();
   for (const slot of slots) {
     const isAssigned = view.ownerOf(slot) !== null;

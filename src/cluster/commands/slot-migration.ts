@@ -6,9 +6,9 @@ import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { parseEpoch } from '../../failover/epoch.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
-import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import type { MigrationEntry } from '../slot-migration/migration-parts.js';
+import type { MigrationEntry } from '../slot-migration/migration-types.js';
 import type { MigrationRequest } from '../slot-migration/slot-migrations.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
@@ -82,9 +82,9 @@ export const slotMigrationSubcommands: readonly ClusterSubcommand[] = [
 function migrateSlots(client: Client, args: readonly string[], context: SubcommandContext): void {
   const { reply } = client;
   const { slotMigrations } = context.actions;
-  const { problem } = slotMigrations;
-  if (problem !== null) {
-    reply.error(problem);
+  const { blocker } = slotMigrations;
+  if (blocker !== null) {
+    reply.error(blocker);
     return;
   }
   const requests: MigrationRequest[] = [];
@@ -167,7 +167,7 @@ function writeEntry(reply: Client['reply'], entry: MigrationEntry): void {
   for (const [name, timeMs] of [
     ['create_time', entry.createdMs],
     ['last_update_time', entry.changedMs],
-    ['last_ack_time', entry.heardMs],
+    ['last_ack_time', entry.lastContactMs],
   ] as const) {
     reply.bulk(name);
     reply.integer(Math.floor(timeMs / 1000));
@@ -201,11 +201,11 @@ function importSlots(client: Client, args: readonly string[], context: Subcomman
     const epoch = parseEpoch(args[3] ?? '');
     if (action === 'confirm' && !Number.isNaN(number)) imports.confirm(client, number);
     else if (action === 'prepare') imports.prepare(client);
-    else if (action === 'take' && epoch !== null) imports.take(client, epoch);
+    else if (action === 'take' && epoch !== null) imports.acceptGrant(client, epoch);
     else reply.error(SYNTAX_ERROR);
     return;
   }
-  if (action === 'limit') return reply.integer(LONGEST_STRING_BYTES);
+  if (action === 'limit') return reply.integer(MAX_STRING_BYTES);
   if (action === 'held') return replyHeld(client, args, context);
   const isBegin = action === 'begin';
   const slots = parseRanges(args.slice(isBegin ? 5 : 4).join(' '));

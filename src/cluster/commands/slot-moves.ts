@@ -5,7 +5,7 @@
 import { timeoutMsArgument } from '../../engine/commands/arguments.js';
 import { isWord } from '../../base/resp/ascii.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import { setSlotRecords, syncSlotsRecords } from '../stock-moves.js';
+import { setSlotRecords, syncSlotsRecords } from '../stock-migration-records.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
 import {
@@ -23,7 +23,7 @@ import {
 const NOT_A_MASTER = 'ERR Target node is not a master';
 const FAILING_OVER = 'TRYAGAIN A replica is taking over from this node';
 const RECEIVING = 'TRYAGAIN This node is receiving the whole slot from another one';
-const OTHER_PROTOCOL = 'ERR This node moves whole slots only with Vedette. Move the slots key by key.';
+const UNSUPPORTED_PROTOCOL = 'ERR This node moves whole slots only with Vedette. Move the slots key by key.';
 const INVALID = 'ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP';
 
 export const slotMoveSubcommands: readonly ClusterSubcommand[] = [
@@ -48,13 +48,13 @@ export const slotMoveSubcommands: readonly ClusterSubcommand[] = [
       flags: CHANGE_FLAGS,
     },
     (client, args, context) => {
-      if (client.isTrusted) takeRecords(client, context, syncSlotsRecords(args.slice(2)));
-      else client.reply.error(OTHER_PROTOCOL);
+      if (client.isTrusted) applyRecords(client, context, syncSlotsRecords(args.slice(2)));
+      else client.reply.error(UNSUPPORTED_PROTOCOL);
     },
   ),
 ];
 
-function takeRecords(client: Client, { actions }: SubcommandContext, records: readonly string[]): void {
+function applyRecords(client: Client, { actions }: SubcommandContext, records: readonly string[]): void {
   for (const record of records) actions.records.receive(record, client.kind === 'master');
   client.reply.ok();
 }
@@ -81,14 +81,14 @@ function setSlot(client: Client, given: readonly string[], context: SubcommandCo
   if (slot === null) return;
   const action = args[3];
   if (isFromMaster) {
-    takeRecords(client, context, setSlotRecords(myself.master?.id ?? '', slot, action, args[4] ?? ''));
+    applyRecords(client, context, setSlotRecords(myself.master?.id ?? '', slot, action, args[4] ?? ''));
     return;
   }
   if (!mayChange(client, context, slot, action)) return;
   const hasNode = args.length === 5;
   if (isWord(action, 'migrating') && hasNode) setMigrating(client, context, slot, args[4]);
   else if (isWord(action, 'importing') && hasNode) setImporting(client, context, slot, args[4]);
-  else if (isWord(action, 'node') && hasNode) settle(client, context, slot, args[4]);
+  else if (isWord(action, 'node') && hasNode) setSlotNode(client, context, slot, args[4]);
   else if (isWord(action, 'stable') && args.length === 4) {
     actions.setStable(slot);
     // Clients may be blocked on keys of the import that has ended.
@@ -103,10 +103,10 @@ function setSlot(client: Client, given: readonly string[], context: SubcommandCo
 function mayChange({ reply }: Client, { actions }: SubcommandContext, slot: Slot, action: string): boolean {
   const { view } = actions;
   // A cluster manager tells all masters about the new owner of a slot.
-  const isNews =
+  const isOnlyNotification =
     isWord(action, 'node') && view.ownerOf(slot) !== view.myself && !view.importingFrom.has(slot);
   // The replica that is taking over would not learn of the change.
-  if (view.isPausedForFailover && !isNews) reply.error(FAILING_OVER);
+  if (view.isPausedForFailover && !isOnlyNotification) reply.error(FAILING_OVER);
   else if (view.slotsInDoubt?.has(slot) === true) reply.error(SLOTS_ARE_GRANTED);
   else return true;
   return false;
@@ -147,7 +147,7 @@ function setImporting(client: Client, context: SubcommandContext, slot: Slot, id
   whenConfirmed(client, context, () => client.reply.ok());
 }
 
-function settle(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
+function setSlotNode(client: Client, context: SubcommandContext, slot: Slot, id: string): void {
   const { view } = context.actions;
   const owner = masterArgument(client, context, id, `ERR Unknown node ${id}`);
   if (owner === null || (owner === view.myself && !mayAcquire(client, context, slot))) return;
@@ -158,12 +158,12 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
     return;
   }
   if (owner === view.myself && view.importingFrom.has(slot)) {
-    take(client, context, slot);
+    acquireImportedSlot(client, context, slot);
     return;
   }
-  const isOwnChange = owner === view.myself || view.ownerOf(slot) === view.myself;
+  const affectsThisNode = owner === view.myself || view.ownerOf(slot) === view.myself;
   context.actions.setSlotOwner(slot, owner);
-  if (isOwnChange) whenCommitted(client, context, () => client.reply.ok());
+  if (affectsThisNode) whenCommitted(client, context, () => client.reply.ok());
   else client.reply.ok();
 }
 
@@ -171,11 +171,11 @@ function settle(client: Client, context: SubcommandContext, slot: Slot, id: stri
  * Makes this master the owner of an imported slot. The source releases the slot as soon as it sees the claim, so every possible successor
  * of this master must learn of it first.
  */
-function take(client: Client, context: SubcommandContext, slot: Slot): void {
+function acquireImportedSlot(client: Client, context: SubcommandContext, slot: Slot): void {
   const { actions } = context;
   const { reply } = client;
   if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);
-  actions.announceTaking(slot);
+  actions.announceSlotAcquisition(slot);
   whenConfirmed(client, context, () => {
     // The new epoch must not take slots back from the target of a grant or from a successor.
     if (actions.slotMigrations.hasGranted) return reply.error(SLOTS_ARE_GRANTED);

@@ -1,7 +1,7 @@
 /** SLOT-STATS: the number of keys in each slot of this node's shard. It is the only metric that this server has. */
 import { parseInteger } from '../../engine/commands/arguments.js';
 import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
-import { wrongSubcommandUse } from '../../engine/commands/subcommand-use.js';
+import { subcommandError } from '../../engine/commands/subcommand-error.js';
 import { isWord } from '../../base/resp/ascii.js';
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import type { Client } from '../../engine/server/clients/client.js';
@@ -19,7 +19,7 @@ interface SlotCount {
   readonly keys: number;
 }
 
-interface Order {
+interface SortOptions {
   readonly limit: number;
   readonly isAscending: boolean;
 }
@@ -41,7 +41,7 @@ export const slotStatisticsSubcommand = subcommand(
   (client, args, context) => {
     if (isWord(args[2], 'slotsrange') && args.length === 5) writeRange(client, args, context);
     else if (isWord(args[2], 'orderby')) writeOrdered(client, args, context);
-    else client.reply.error(wrongSubcommandUse('cluster', args[1]));
+    else client.reply.error(subcommandError('cluster', args[1]));
   },
 );
 
@@ -55,7 +55,7 @@ function writeRange(client: Client, args: readonly string[], context: Subcommand
 
 function writeOrdered(client: Client, args: readonly string[], context: SubcommandContext): void {
   const order = isWord(args[3], 'key-count')
-    ? readOrder(args.slice(4))
+    ? parseSortOptions(args.slice(4))
     : 'ERR Unrecognized sort metric for ORDERBY.';
   if (typeof order === 'string') return client.reply.error(order);
   // The sort is stable, so slots with equal counts stay in ascending order.
@@ -66,20 +66,20 @@ function writeOrdered(client: Client, args: readonly string[], context: Subcomma
 }
 
 /** Parses the options of ORDERBY. Returns the error text if they are invalid. */
-function readOrder(words: readonly string[]): Order | string {
+function parseSortOptions(args: readonly string[]): SortOptions | string {
   let limit: number | null = null;
   let isAscending: boolean | null = null;
-  for (let at = 0; at < words.length; at++) {
-    if (isWord(words[at], 'limit') && at + 1 < words.length) {
-      const given = parseInteger(words[++at]);
+  for (let at = 0; at < args.length; at++) {
+    if (isWord(args[at], 'limit') && at + 1 < args.length) {
+      const given = parseInteger(args[++at]);
       if (!(given >= 1 && given <= SLOT_COUNT)) {
         return `ERR Limit has to lie in between 1 and ${SLOT_COUNT} (maximum number of slots).`;
       }
       if (limit !== null) return REPEATED;
       limit = given;
-    } else if (isWord(words[at], 'asc') || isWord(words[at], 'desc')) {
+    } else if (isWord(args[at], 'asc') || isWord(args[at], 'desc')) {
       if (isAscending !== null) return REPEATED;
-      isAscending = isWord(words[at], 'asc');
+      isAscending = isWord(args[at], 'asc');
     } else return SYNTAX_ERROR;
   }
   return { limit: limit ?? SLOT_COUNT, isAscending: isAscending ?? false };

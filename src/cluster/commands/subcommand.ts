@@ -82,7 +82,7 @@ export function whenConfirmed(client: Client, context: SubcommandContext, reply:
 
 /** Like {@link whenConfirmed}, for a reply about slot ownership, which is replicated only with shard elections. */
 export function whenCommitted(client: Client, context: SubcommandContext, reply: () => void): void {
-  if (context.actions.view.electsInShard) whenConfirmed(client, context, reply);
+  if (context.actions.view.usesShardElections) whenConfirmed(client, context, reply);
   else reply();
 }
 

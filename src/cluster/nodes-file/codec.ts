@@ -27,11 +27,11 @@ const FIELDS_BEFORE_SLOTS = 8;
 const DATASET_SHARD = 'datasetShard';
 /** Not in Redis: see {@link ClusterView.givenAway}. The value is ranges with commas between them. */
 const GIVEN_AWAY = 'givenAway';
-/** Not in Redis: see {@link ClusterView.electsInShard}. */
+/** Not in Redis: see {@link ClusterView.usesShardElections}. */
 const SHARD_ELECTIONS = 'shardElections';
 
 /** Valkey's fields after the address. They are skipped, because each node announces them again on the bus. */
-const ANNOUNCED_AGAIN = [
+const IGNORED_VALKEY_FIELDS = [
   'availability-zone',
   'client-ipv4',
   'client-ipv6',
@@ -49,18 +49,18 @@ export class CorruptNodesFile extends Error {
 export function formatNodesFile(view: ClusterView): string {
   let text = '';
   for (const node of view.nodes) {
-    if (node.membership === 'member') text += `${nodeLine(node, view, notesOn(node, view), false)}\n`;
+    if (node.membership === 'member') text += `${nodeLine(node, view, auxFieldsOf(node, view), false)}\n`;
   }
   // Redis ignores unknown variables.
   const dataset = view.datasetShardId === null ? '' : ` ${DATASET_SHARD} ${view.datasetShardId}`;
   const given =
     view.givenAway.size === 0 ? '' : ` ${GIVEN_AWAY} ${formatRanges(view.givenAway).replaceAll(' ', ',')}`;
-  const elections = view.electsInShard ? ` ${SHARD_ELECTIONS} 1` : '';
+  const elections = view.usesShardElections ? ` ${SHARD_ELECTIONS} 1` : '';
   return `${text}vars currentEpoch ${view.currentEpoch} lastVoteEpoch ${view.lastVoteEpoch}${dataset}${given}${elections}\n`;
 }
 
 /** The text after the address: the host name and the auxiliary fields of 7.2. */
-function notesOn(node: KnownNode, view: ClusterView): string {
+function auxFieldsOf(node: KnownNode, view: ClusterView): string {
   const names = [node.hostname, `tls-port=${clientPort(node, view, true)}`];
   if (node.humanName !== '') names.push(`nodename=${node.humanName}`);
   names.push(`shard-id=${node.shardId}`);
@@ -79,10 +79,10 @@ export interface ReadingContext {
 export function parseNodesFile(text: string, context: ReadingContext): ClusterView {
   const lines = text.split('\n').filter((line) => line !== '');
   const records = lines.filter((line) => !line.startsWith('vars ')).map((line) => new NodeRecord(line));
-  const mine = records.find(({ isMyself }) => isMyself);
-  if (mine === undefined) throw new CorruptNodesFile(lines[0] ?? '');
+  const localRecord = records.find(({ isMyself }) => isMyself);
+  if (localRecord === undefined) throw new CorruptNodesFile(lines[0] ?? '');
   const nodes = new Map(records.map((record) => [record.id, record.makeNode(context)]));
-  const view = new ClusterView(nodeOf(nodes, mine.id, mine.line));
+  const view = new ClusterView(nodeOf(nodes, localRecord.id, localRecord.line));
   view.isBusTls = context.isBusTls;
   for (const node of nodes.values()) view.add(node);
   for (const record of records) record.connect(view, nodes);
@@ -99,14 +99,14 @@ function nodeOf(nodes: ReadonlyMap<NodeId, KnownNode>, id: NodeId, line: string)
 
 /** Ignores unknown variables, because newer releases may have more. */
 function readVariables(view: ClusterView, line: string): void {
-  const words = line.split(' ');
-  for (let at = 1; at + 1 < words.length; at += 2) {
-    const [name, value] = [words[at], words[at + 1]];
+  const fields = line.split(' ');
+  for (let at = 1; at + 1 < fields.length; at += 2) {
+    const [name, value] = [fields[at], fields[at + 1]];
     if (name === DATASET_SHARD) {
       if (!ID.test(value)) throw new CorruptNodesFile(line);
       view.datasetShardId = value;
     }
-    if (name === SHARD_ELECTIONS) view.electsInShard = value === '1';
+    if (name === SHARD_ELECTIONS) view.usesShardElections = value === '1';
     if (name === GIVEN_AWAY) {
       const slots = parseRanges(value.replaceAll(',', ' '));
       if (slots === null) throw new CorruptNodesFile(line);
@@ -136,8 +136,8 @@ class NodeRecord {
   }
 
   makeNode({ nowMs, isBusTls, newShardId }: ReadingContext): KnownNode {
-    const [, place, , , pingSent, pongReceived, epochText] = this.fields;
-    const [addressText, hostname = '', ...extra] = place.split(',');
+    const [, addressField, , , pingSent, pongReceived, epochText] = this.fields;
+    const [addressText, hostname = '', ...extra] = addressField.split(',');
     const address = ADDRESS.exec(addressText);
     if (address === null) throw this.corrupt();
     const [, host, portText, busPortText] = address;
@@ -195,7 +195,7 @@ class NodeRecord {
         return;
       default:
         if (!EXTRA_FIELD.test(field)) throw this.corrupt();
-        if (!ANNOUNCED_AGAIN.includes(name)) node.unknownFields.push(field);
+        if (!IGNORED_VALKEY_FIELDS.includes(name)) node.unknownFields.push(field);
     }
   }
 

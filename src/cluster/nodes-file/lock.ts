@@ -23,18 +23,18 @@ export class NodesLock {
   }
 
   /** @param done gets null, or the line for the log if another process uses the file */
-  take(done: (problem: string | null) => void): void {
-    let isTaken = false;
+  acquire(done: (error: string | null) => void): void {
+    let isLocked = false;
     const handler: ConnectionHandler = {
       onConnect: () => {
-        isTaken = true;
+        isLocked = true;
         connection.destroy();
       },
       onData: () => undefined,
       onDrain: () => undefined,
       onEnd: () => undefined,
       onClose: () => {
-        if (!isTaken) this.listen(done);
+        if (!isLocked) this.listen(done);
         else {
           done(
             `Sorry, the cluster configuration file ${this.path} is already used by a different Redis Cluster node. ` +
@@ -51,11 +51,11 @@ export class NodesLock {
     this.listener = null;
   }
 
-  private listen(done: (problem: string | null) => void): void {
+  private listen(done: (error: string | null) => void): void {
     this.network.listen(
       { path: this.socketPath },
       {},
-      (visitor) => visitor.destroy(),
+      (incoming) => incoming.destroy(),
       (error, listener) => {
         this.listener = listener;
         if (listener === null) {

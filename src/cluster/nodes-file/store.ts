@@ -19,7 +19,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
  */
 const DELAYS_MS = { soon: 10, later: 100 } as const;
 
-export interface NodesStoreParts {
+export interface NodesStoreDependencies {
   readonly path: string;
   /** The current text of the file. */
   readonly content: () => string;
@@ -45,11 +45,11 @@ export class NodesStore {
   private timer: { readonly delayMs: number; readonly timer: Timer } | null = null;
   /** Sequence numbers of urgent changes: the latest, the latest that blocks messages, and the latest on disk. */
   private lastTicket = 0;
-  private bindingTicket = 0;
+  private messageTicket = 0;
   private durableTicket = 0;
   private waiting: Waiting[] = [];
 
-  constructor(private readonly parts: NodesStoreParts) {}
+  constructor(private readonly dependencies: NodesStoreDependencies) {}
 
   /** Saves a change that messages and replies need not wait for. */
   save(when: keyof typeof DELAYS_MS = 'soon'): void {
@@ -57,8 +57,8 @@ export class NodesStore {
   }
 
   /** Saves a change that must be durable before another message leaves this node. */
-  saveBinding(): void {
-    this.bindingTicket = ++this.lastTicket;
+  saveBeforeSending(): void {
+    this.messageTicket = ++this.lastTicket;
     this.saveWithin(0);
   }
 
@@ -74,13 +74,13 @@ export class NodesStore {
   }
 
   /** Whether all changes that block messages are on disk. */
-  get isBindingSaved(): boolean {
-    return this.durableTicket >= this.bindingTicket;
+  get isSafeToSend(): boolean {
+    return this.durableTicket >= this.messageTicket;
   }
 
   /** Calls back when all changes so far that block messages are on disk, or immediately if they are. Callbacks run in order. */
-  whenBindingSaved(run: () => void): void {
-    this.whenDurable(this.bindingTicket, run);
+  whenSafeToSend(run: () => void): void {
+    this.whenDurable(this.messageTicket, run);
   }
 
   /** Calls back when all {@link changesToSave} so far are on disk. */
@@ -101,10 +101,10 @@ export class NodesStore {
    */
   saveNow(): string | null {
     if (this.isWriting) {
-      this.saveBinding();
+      this.saveBeforeSending();
       return null;
     }
-    const { disk, path, content } = this.parts;
+    const { disk, path, content } = this.dependencies;
     try {
       disk.replaceFileSync(path, Buffer.from(content(), 'latin1'), modeForReplacing(disk, path));
       return null;
@@ -116,8 +116,8 @@ export class NodesStore {
   /** Writes any unsaved changes, and drops the waiting callbacks. */
   close(): void {
     if (this.delayMs !== Infinity && !this.isWriting && !this.isClosed) {
-      const problem = this.saveNow();
-      if (problem !== null) this.parts.log.warning(`Can't update cluster config file. (${problem})`);
+      const error = this.saveNow();
+      if (error !== null) this.dependencies.log.warning(`Can't update cluster config file. (${error})`);
     }
     this.isClosed = true;
     this.timer?.timer.cancel();
@@ -136,7 +136,7 @@ export class NodesStore {
       this.writeAtEndOfTurn();
     } else if (timer === null || delayMs < timer.delayMs) {
       timer?.timer.cancel();
-      this.timer = { delayMs, timer: this.parts.timers.after(delayMs, () => this.writeAtEndOfTurn()) };
+      this.timer = { delayMs, timer: this.dependencies.timers.after(delayMs, () => this.writeAtEndOfTurn()) };
     }
   }
 
@@ -144,7 +144,7 @@ export class NodesStore {
     this.timer?.timer.cancel();
     this.timer = null;
     this.isScheduled = true;
-    this.parts.timers.endOfTurn(() => {
+    this.dependencies.timers.endOfTurn(() => {
       this.isScheduled = false;
       this.write();
     });
@@ -152,7 +152,7 @@ export class NodesStore {
 
   private write(): void {
     if (this.isClosed) return;
-    const { disk, path, content, log, onFailure } = this.parts;
+    const { disk, path, content, log, onFailure } = this.dependencies;
     const ticket = this.lastTicket;
     this.delayMs = Infinity;
     this.isWriting = true;

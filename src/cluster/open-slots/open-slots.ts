@@ -8,54 +8,54 @@ import type { Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { Server } from '../../engine/server/server.js';
-import type { Lineage } from '../lineage.js';
-import type { MoveRecords } from '../move-records.js';
+import type { DatasetLineage } from '../dataset-lineage.js';
+import type { SlotMoveRecords } from '../slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
-import type { EndedImports } from '../rules/ended-imports.js';
+import type { CompletedImports } from '../rules/completed-imports.js';
 import { shardMasterOf } from '../rules/shard-master.js';
 import type { KnownNode } from '../view/node.js';
 import { formatRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 import { groupRecord, RecordedSlots, type OpenSlotGroup } from './recorded-slots.js';
 import { SlotTargetCopies } from './target-copies.js';
-import { TargetReminders } from './target-reminders.js';
+import { ImportReopener } from './import-reopener.js';
 import type { CommittedSlots } from '../shard-elections/committed-slots.js';
 
-export interface OpenSlotsParts {
+export interface OpenSlotsDependencies {
   readonly server: Server;
   readonly context: NodeContext;
-  readonly records: MoveRecords;
+  readonly records: SlotMoveRecords;
   readonly committedSlots: CommittedSlots;
-  readonly endedImports: EndedImports;
-  readonly lineage: Lineage;
+  readonly completedImports: CompletedImports;
+  readonly lineage: DatasetLineage;
   readonly slotIndex: SlotIndex;
 }
 
 export class OpenSlots {
   readonly targetCopies: SlotTargetCopies;
-  private readonly reminders: TargetReminders;
+  private readonly reminders: ImportReopener;
   private readonly recorded = new RecordedSlots((slots, ownerId, epoch) =>
     this.onGiven(slots, ownerId, epoch),
   );
 
-  constructor(private readonly parts: OpenSlotsParts) {
-    const { server, context, records } = parts;
-    this.targetCopies = new SlotTargetCopies(parts, this.recorded, () => this.record());
+  constructor(private readonly dependencies: OpenSlotsDependencies) {
+    const { server, context, records } = dependencies;
+    this.targetCopies = new SlotTargetCopies(dependencies, this.recorded, () => this.record());
     server.targetCopies = this.targetCopies;
-    this.reminders = new TargetReminders(server, context);
+    this.reminders = new ImportReopener(server, context);
     records.add(this.recorded);
   }
 
   /** This node's shard is receiving keys, which it must keep even if it has no slots. */
   get isImporting(): boolean {
-    const { myself, importingFrom } = this.parts.context.view;
+    const { myself, importingFrom } = this.dependencies.context.view;
     if (myself.isMaster) return importingFrom.size > 0;
     return this.recorded.groups.some(({ kind }) => kind !== 'migrating');
   }
 
   /** The nodes that may still claim slots which this node has imported from their shards. */
-  get formerSources(): EndedImports['claimants'] {
-    return this.parts.endedImports.claimants;
+  get formerSources(): CompletedImports['claimants'] {
+    return this.dependencies.completedImports.claimants;
   }
 
   /** The target of a slot that this replica's master is migrating; null: there is no such slot. */
@@ -68,33 +68,33 @@ export class OpenSlots {
 
   /** Called at startup. A master resumes the open slots in its nodes.conf, which may be newer than its dataset. */
   start(): void {
-    const { context, endedImports } = this.parts;
+    const { context, completedImports } = this.dependencies;
     const { view } = context;
     if (!view.myself.isMaster) return;
-    this.takeImported();
+    this.acquireImported();
     for (const { kind, peerId, slots } of this.recorded.groups) {
       const source = kind === 'imported' ? this.masterOf(peerId) : null;
-      if (source !== null) endedImports.add(slots.intersection(view.myself.slots), source);
+      if (source !== null) completedImports.add(slots.intersection(view.myself.slots), source);
     }
-    if (context.values.appendonly) this.reopenLogged();
+    if (context.values.appendonly) this.reopenFromAof();
     this.adoptRecords();
   }
 
   /** Opens the recorded slots when this replica is promoted. */
   takeOver(): void {
-    this.takeImported();
+    this.acquireImported();
     for (const group of this.recorded.groups) {
-      for (const [owner, slots] of this.parts.context.view.byOwner(group.slots))
+      for (const [owner, slots] of this.dependencies.context.view.byOwner(group.slots))
         this.reopen({ ...group, slots }, owner);
     }
     this.adoptRecords();
-    if (!this.recorded.isEmpty) this.claimRecords();
+    if (!this.recorded.isEmpty) this.recordAuthor();
     this.record();
   }
 
   /** Follows the failovers of other shards, and records what has changed. Called after every event of the bus. Returns the next deadline. */
   runDue(nowMs: number): number {
-    const { view, store, log } = this.parts.context;
+    const { view, store, log } = this.dependencies.context;
     if (!view.myself.isMaster) this.forgetUnmaintained();
     for (const peers of [view.migratingTo, view.importingFrom]) {
       if (peers.size === 0) continue;
@@ -120,15 +120,15 @@ export class OpenSlots {
 
   /** Writes the records for all changes so far. */
   record(): void {
-    const { context, records } = this.parts;
+    const { context, records } = this.dependencies;
     const { view } = context;
     const { changedMoves } = view;
     // Record ownership first, because a successor that sees a slot closed must also see who owns it.
-    this.parts.committedSlots.record();
+    this.dependencies.committedSlots.record();
     if (!view.myself.isMaster) this.targetCopies.forget();
     if (records.isStreamFrozen || (changedMoves.size === 0 && !this.targetCopies.hasChanges)) return;
     if (view.myself.isMaster) {
-      this.claimRecords();
+      this.recordAuthor();
       this.targetCopies.recordChanges();
       for (const record of this.recordsFor(changedMoves)) this.write(record);
       records.send();
@@ -140,14 +140,14 @@ export class OpenSlots {
    * Acquires the slots recorded as imported. With shard elections that record alone ends an import, because it is all that the reply to
    * CLUSTER SETSLOT waited for.
    */
-  private takeImported(): void {
-    const { view } = this.parts.context;
-    if (!view.electsInShard) return;
+  private acquireImported(): void {
+    const { view } = this.dependencies.context;
+    if (!view.usesShardElections) return;
     for (const { slots } of this.recorded.groups.filter(({ kind }) => kind === 'imported')) {
       for (const slot of slots) view.importingFrom.delete(slot);
       view.setOwnerOfAll(slots, view.myself);
     }
-    this.parts.committedSlots.record();
+    this.dependencies.committedSlots.record();
   }
 
   /**
@@ -155,8 +155,8 @@ export class OpenSlots {
    * nodes.conf is written, and a source that forgot the move would report their keys there as missing. A snapshot may be too old to be
    * trusted for this.
    */
-  private reopenLogged(): void {
-    const { view, store } = this.parts.context;
+  private reopenFromAof(): void {
+    const { view, store } = this.dependencies.context;
     for (const group of this.recorded.groups.filter(({ kind }) => kind !== 'imported')) {
       const unsaved = group.slots.difference(view.givenAway);
       for (const saved of this.groupsOf(group.slots)) unsaved.deleteAll(saved.slots);
@@ -167,7 +167,7 @@ export class OpenSlots {
 
   /** @param owner the owner of all slots of the group */
   private reopen({ kind, peerId, slots }: OpenSlotGroup, owner: KnownNode | null): void {
-    const { context, endedImports } = this.parts;
+    const { context, completedImports } = this.dependencies;
     const { view, log } = context;
     const { myself } = view;
     const peer = this.masterOf(peerId) ?? (kind === 'importing' ? owner : null);
@@ -188,7 +188,7 @@ export class OpenSlots {
       const outbid = slots.intersection(view.givenAway);
       for (const slot of outbid) view.importingFrom.set(slot, peer);
       view.setOwnerOfAll(slots.difference(outbid), myself);
-      endedImports.add(slots, peer);
+      completedImports.add(slots, peer);
     }
   }
 
@@ -197,7 +197,7 @@ export class OpenSlots {
    * new ones.
    */
   private adoptRecords(): void {
-    const { changedMoves } = this.parts.context.view;
+    const { changedMoves } = this.dependencies.context.view;
     this.targetCopies.adopt();
     const [recorded, present] = [this.recorded.groups, this.groupsOf(SlotSet.all())];
     for (const { slots } of [...recorded, ...present]) changedMoves.addAll(slots);
@@ -211,8 +211,8 @@ export class OpenSlots {
    * Records this master as the author of the records. That is repeated whenever no slot is open, because a snapshot without open slots
    * names no author.
    */
-  private claimRecords(): void {
-    const { id } = this.parts.context.view.myself;
+  private recordAuthor(): void {
+    const { id } = this.dependencies.context.view.myself;
     if (this.recorded.authorId === id && !this.recorded.isEmpty) return;
     for (const record of [`author ${id}`, ...this.recorded.copyRecords]) this.write(record);
   }
@@ -222,7 +222,7 @@ export class OpenSlots {
    * successor names itself as the author before its first message as a master.
    */
   private forgetUnmaintained(): void {
-    const { context, lineage } = this.parts;
+    const { context, lineage } = this.dependencies;
     const { master } = context.view.myself;
     const { recorded } = this;
     if (recorded.isEmpty || master === null || recorded.authorId === master.id) return;
@@ -234,7 +234,7 @@ export class OpenSlots {
 
   /** Applies the master's record that it has given slots away. The bus reports the same, but this replica may be promoted before that. */
   private onGiven(slots: SlotSet, ownerId: string, epoch: Epoch): void {
-    const { view, store } = this.parts.context;
+    const { view, store } = this.dependencies.context;
     const { master } = view.myself;
     const owner = view.find(toNodeId(ownerId));
     if (master === null || owner === undefined || owner.shardId === master.shardId) return;
@@ -246,25 +246,25 @@ export class OpenSlots {
 
   /** Groups the given slots that are open by their current state and peer. */
   private groupsOf(slots: SlotSet): OpenSlotGroup[] {
-    const { context, endedImports } = this.parts;
+    const { context, completedImports } = this.dependencies;
     const { migratingTo, importingFrom } = context.view;
     const rest = slots.copy();
     const groups: OpenSlotGroup[] = [];
-    const take = (kind: OpenSlotGroup['kind'], byPeer: ReadonlyMap<KnownNode, SlotSet>): void => {
+    const collect = (kind: OpenSlotGroup['kind'], byPeer: ReadonlyMap<KnownNode, SlotSet>): void => {
       for (const [peer, candidates] of byPeer) {
         const share = candidates.intersection(rest);
         rest.deleteAll(share);
         if (share.size > 0) groups.push({ kind, peerId: peer.id, slots: share });
       }
     };
-    take('migrating', migratingTo.byPeer(rest));
-    take('imported', endedImports.claimants);
-    take('importing', importingFrom.byPeer(rest));
+    collect('migrating', migratingTo.byPeer(rest));
+    collect('imported', completedImports.claimants);
+    collect('importing', importingFrom.byPeer(rest));
     return groups;
   }
 
   private recordsFor(slots: SlotSet): string[] {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     const groups = this.groupsOf(slots);
     const records = groups.map(groupRecord);
     const closed = slots.copy();
@@ -279,11 +279,11 @@ export class OpenSlots {
 
   private write(record: string): void {
     this.recorded.apply(record, false);
-    this.parts.records.write(record);
+    this.dependencies.records.write(record);
   }
 
   private masterOf(id: string): KnownNode | null {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     const node = view.find(toNodeId(id));
     return node === undefined ? null : shardMasterOf(view, node);
   }

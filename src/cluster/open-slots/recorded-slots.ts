@@ -12,7 +12,7 @@
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 import { keySlot } from '../../base/resp/key-slot.js';
-import type { RecordedState } from '../move-records.js';
+import type { RecordedState } from '../slot-move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { isSlot, SlotSet, type Slot } from '../view/slots.js';
 
@@ -36,16 +36,16 @@ export class RecordedSlots implements RecordedState {
   constructor(private readonly onGiven: (slots: SlotSet, ownerId: string, epoch: Epoch) => void) {}
 
   apply(record: string, isLive: boolean): void {
-    const [kind, ...words] = record.split(' ');
-    const [first = '', second = ''] = words;
-    const slotsFrom = (index: number): SlotSet => parseRanges(words.slice(index).join(' ')) ?? new SlotSet();
+    const [kind, ...fields] = record.split(' ');
+    const [first = '', second = ''] = fields;
+    const slotsFrom = (index: number): SlotSet => parseRanges(fields.slice(index).join(' ')) ?? new SlotSet();
     switch (kind) {
       case 'author':
         if (first !== this.authorId) this.forgetUnsettled();
         this.authorId = first;
         return;
       case 'unsettled':
-        this.setUnsettled(Number(first), words.slice(1));
+        this.setUnsettled(Number(first), fields.slice(1));
         return;
       case 'migrating':
       case 'importing':

@@ -25,7 +25,7 @@ export class RemovalGuard {
     );
   }
 
-  noteKey({ server }: Client, slot: Slot): void {
+  onKeyArrived({ server }: Client, slot: Slot): void {
     this.outdatedIds.set(slot, server.clients.lastId);
   }
 

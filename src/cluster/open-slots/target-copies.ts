@@ -14,7 +14,7 @@ import type { Database } from '../../data/keyspace/database.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import type { CopyRemoval, TargetCopies } from '../../engine/server/keys/target-copies.js';
 import type { Server } from '../../engine/server/server.js';
-import type { MoveRecords } from '../move-records.js';
+import type { SlotMoveRecords } from '../slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
 import { shardMasterOf } from '../rules/shard-master.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -22,12 +22,12 @@ import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
 import { pinRecord, unsettledRecord, type RecordedSlots } from './recorded-slots.js';
 import { senderNameOf, senderOf } from './replaced-sender.js';
-import { RETRY_MS, SLOW_RETRY_MS } from './target-reminders.js';
+import { RETRY_MS, SLOW_RETRY_MS } from './import-reopener.js';
 
-interface TargetCopiesParts {
+interface TargetCopiesDependencies {
   readonly server: Server;
   readonly context: NodeContext;
-  readonly records: MoveRecords;
+  readonly records: SlotMoveRecords;
   readonly slotIndex: SlotIndex;
 }
 
@@ -55,12 +55,12 @@ export class SlotTargetCopies implements TargetCopies {
 
   /** @param onChange arranges a call of {@link recordChanges} as soon as records may be written */
   constructor(
-    private readonly parts: TargetCopiesParts,
+    private readonly dependencies: TargetCopiesDependencies,
     private readonly recorded: RecordedSlots,
     private readonly onChange: () => void,
   ) {
-    this.view = parts.context.view;
-    this.database = parts.server.keyspace.databases[0];
+    this.view = dependencies.context.view;
+    this.database = dependencies.server.keyspace.databases[0];
   }
 
   get senderName(): string {
@@ -99,7 +99,7 @@ export class SlotTargetCopies implements TargetCopies {
     );
   }
 
-  noteUnsettled(key: string, targetId: string | null): void {
+  markUnsettled(key: string, targetId: string | null): void {
     if (targetId !== null && this.view.myself.isMaster)
       this.unsettle(keySlot(key) as Slot, [targetId], false);
   }
@@ -150,10 +150,11 @@ export class SlotTargetCopies implements TargetCopies {
     this.onChange();
     const { view } = this;
     for (const [slot, state] of this.unsettled) {
-      if (view.ownerOf(slot) !== view.myself || this.parts.server.steadyNowMs < state.removalDueMs) continue;
+      if (view.ownerOf(slot) !== view.myself || this.dependencies.server.steadyNowMs < state.removalDueMs)
+        continue;
       for (const id of state.targetIds) {
         const target = this.masterOf(id);
-        const isEmpty = this.parts.slotIndex.countIn(slot) === 0 && !this.recorded.pinned.has(slot);
+        const isEmpty = this.dependencies.slotIndex.countIn(slot) === 0 && !this.recorded.pinned.has(slot);
         if (target === null || target === view.myself || isEmpty) this.dropTarget(state, id);
         else if (target.isMaster && target.isUsable) return this.removalAt(target, id, slot, state);
       }
@@ -161,23 +162,23 @@ export class SlotTargetCopies implements TargetCopies {
     return null;
   }
 
-  noteChange(key: string, isHeld: boolean): void {
+  onKeyChanged(key: string, isHeld: boolean): void {
     if (key === this.movedKey) {
       this.movedKey = null;
       return;
     }
-    if (isHeld) this.noteUnsettled(key, this.targetIdOf(key));
+    if (isHeld) this.markUnsettled(key, this.targetIdOf(key));
     if (this.mayExist(key) && !this.isPinned(key)) this.write(pinRecord('pinned', key));
   }
 
   /** The unpin record precedes the DEL, because a successor that had only the DEL would delete the key at the target too. */
-  noteMoved(key: string): void {
+  onKeyMoved(key: string): void {
     if (this.isPinned(key)) this.write(pinRecord('unpinned', key));
     this.movedKey = this.database.get(key) === undefined ? null : key;
   }
 
   private removalAt({ host, port }: KnownNode, id: string, slot: Slot, state: UnsettledSlot): CopyRemoval {
-    const { server, context } = this.parts;
+    const { server, context } = this.dependencies;
     return {
       host,
       port,
@@ -205,7 +206,7 @@ export class SlotTargetCopies implements TargetCopies {
   private unsettle(slot: Slot, ids: readonly string[], areAllPinned: boolean): void {
     const targetIds = [...new Set([...(this.unsettled.get(slot)?.targetIds ?? []), ...ids])];
     // The delay lets the target hear of a failover first.
-    const removalDueMs = this.parts.server.steadyNowMs + RETRY_MS;
+    const removalDueMs = this.dependencies.server.steadyNowMs + RETRY_MS;
     this.unsettled.set(slot, { targetIds, areAllPinned, removalDueMs, hasWarned: false });
   }
 
@@ -228,7 +229,7 @@ export class SlotTargetCopies implements TargetCopies {
   }
 
   private unpinnedIn(slot: Slot): string[] {
-    return this.parts.slotIndex.keysIn(slot).filter((key) => !this.isPinned(key));
+    return this.dependencies.slotIndex.keysIn(slot).filter((key) => !this.isPinned(key));
   }
 
   private masterOf(id: string): KnownNode | null {
@@ -238,6 +239,6 @@ export class SlotTargetCopies implements TargetCopies {
 
   private write(record: string): void {
     this.recorded.apply(record, false);
-    this.parts.records.write(record);
+    this.dependencies.records.write(record);
   }
 }

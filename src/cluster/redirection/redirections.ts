@@ -20,7 +20,7 @@ import type { ClusterView } from '../view/cluster-view.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot } from '../view/slots.js';
 import { isSubscription, refusalByFence, withFence } from './fence.js';
-import { SlotInquiry } from './slot-inquiry.js';
+import { RequestKeyScan } from './request-key-scan.js';
 
 export const CLUSTER_DOWN = 'CLUSTERDOWN The cluster is down';
 const CLUSTER_READ_ONLY = 'CLUSTERDOWN The cluster is down and only accepts read commands';
@@ -60,7 +60,7 @@ const SCRIPT_ERRORS: Readonly<Record<Exclude<Verdict['kind'], 'here'>, string>> 
 /** The error for a key that MIGRATE sends from a database other than 0. */
 const OTHER_DATABASE = 'ERR The key is from another database, but this cluster node has only database 0';
 
-interface RequestNature {
+interface RequestTraits {
   readonly writes: boolean;
   readonly isShardPubSub: boolean;
   readonly isMigrate: boolean;
@@ -69,7 +69,7 @@ interface RequestNature {
 
 export class Redirections implements Gate, SlotRules {
   readonly rank = GateRank.Cluster;
-  private readonly inquiry: SlotInquiry;
+  private readonly keyScan: RequestKeyScan;
   private readonly removals: RemovalGuard;
 
   constructor(
@@ -86,13 +86,13 @@ export class Redirections implements Gate, SlotRules {
       // late for subscribers, and would pin the key, which undoes the write.
       const mustExpireFirst =
         entry !== undefined &&
-        (server.pubsub.kept?.isOn === true ||
+        (server.pubsub.retained?.isOn === true ||
           server.targetCopies?.mayExist(key) === true ||
           server.keyHolds.has(key));
       return mustExpireFirst || server.targetCopies?.isPinned(key) === true;
     };
     this.removals = new RemovalGuard(view);
-    this.inquiry = new SlotInquiry(view, isStored, targetOfMaster);
+    this.keyScan = new RequestKeyScan(view, isStored, targetOfMaster);
   }
 
   get nodeId(): string {
@@ -138,7 +138,7 @@ export class Redirections implements Gate, SlotRules {
       const { command, request, keys } = blocked;
       if (this.isServedHere(command, request) || this.view.importingFrom.has(keySlot(keys[0]) as Slot))
         continue;
-      const verdict = this.judge(client, command, request);
+      const verdict = this.evaluate(client, command, request);
       if (verdict.kind !== 'here') blocking.unblock(client, withFence(client, command, verdict.text));
     }
   }
@@ -163,16 +163,16 @@ export class Redirections implements Gate, SlotRules {
       if (client.isSelectRefused) return OTHER_DATABASE;
       const slot = slotOfArgument(request, 1);
       if (this.removals.isRemoval(client, request)) return this.removals.refusal(client, slot);
-      this.removals.noteKey(client, slot);
+      this.removals.onKeyArrived(client, slot);
     }
     if (this.isServedHere(command, request)) return null;
-    const verdict = this.judge(client, command, request);
+    const verdict = this.evaluate(client, command, request);
     return verdict.kind === 'here' ? null : verdict.text;
   }
 
   scriptRefusal(caller: Client, command: Command, request: Request, script: ScriptSlots): string | null {
     if (caller.isTrusted || (script.allowsCrossSlotKeys && this.isServedHere(command, request))) return null;
-    const verdict = this.judge(caller, command, request);
+    const verdict = this.evaluate(caller, command, request);
     if (verdict.kind !== 'here') return SCRIPT_ERRORS[verdict.kind];
     if (verdict.slot === null || script.allowsCrossSlotKeys) return null;
     const { slot } = verdict;
@@ -183,16 +183,16 @@ export class Redirections implements Gate, SlotRules {
   /** The slot of the keys in the EVAL or FCALL command; null: it has none. */
   private declaredSlot({ command, request }: Client): Slot | null {
     if (command === null) return null;
-    this.inquiry.begin();
-    this.inquire(command, request);
-    return this.inquiry.slot;
+    this.keyScan.begin();
+    this.collectKeys(command, request);
+    return this.keyScan.slot;
   }
 
-  private judge(client: Client, command: Command, request: Request): Verdict {
-    const { inquiry } = this;
-    inquiry.begin();
-    this.inquire(command, request);
-    return this.verdict(client, natureOf(client, command));
+  private evaluate(client: Client, command: Command, request: Request): Verdict {
+    const { keyScan } = this;
+    keyScan.begin();
+    this.collectKeys(command, request);
+    return this.verdict(client, traitsOf(client, command));
   }
 
   /** The MOVED error for a slot of another node. */
@@ -214,13 +214,14 @@ export class Redirections implements Gate, SlotRules {
   private refusalForTransaction(client: Client): string | null {
     const { transaction } = client;
     if (transaction === null) return null;
-    const { inquiry } = this;
-    inquiry.begin();
+    const { keyScan } = this;
+    keyScan.begin();
     const { commands } = transaction;
-    for (let i = 0; i < commands.length; i++) if (!this.inquire(commands[i], transaction.requestAt(i))) break;
+    for (let i = 0; i < commands.length; i++)
+      if (!this.collectKeys(commands[i], transaction.requestAt(i))) break;
     // A watched key that another node serves may have changed there. The proxy turns the redirection into a null reply.
     for (let key = client.fence === null ? null : client.watched; key !== null; key = key.earlier)
-      inquiry.takeKey(key.key);
+      keyScan.addKey(key.key);
     const verdict = this.verdict(client, {
       writes: commands.some(({ isWrite }) => isWrite),
       isShardPubSub: false,
@@ -228,7 +229,7 @@ export class Redirections implements Gate, SlotRules {
       isAsking: client.isAsking,
     });
     // A script may turn out to need a key of the other node, and a transaction cannot be rolled back.
-    const isOpen = inquiry.target !== null || inquiry.isImporting;
+    const isOpen = keyScan.target !== null || keyScan.isImporting;
     const mustWait = isOpen && client.fence !== null && commands.some(callsScript);
     if (verdict.kind === 'here' && !mustWait) return null;
     this.server.discardTransaction(client);
@@ -247,40 +248,40 @@ export class Redirections implements Gate, SlotRules {
   }
 
   /** Adds the keys of a command to the key scan. Returns false if further keys cannot change the verdict. */
-  private inquire(command: Command, request: Request): boolean {
-    const { inquiry } = this;
+  private collectKeys(command: Command, request: Request): boolean {
+    const { keyScan } = this;
     // This node serves MIGRATE for a migrating slot whether or not it has the keys.
-    const take = command.isShardPubSub || isMigrate(command) ? inquiry.takeChannel : inquiry.takeKey;
+    const add = command.isShardPubSub || isMigrate(command) ? keyScan.addChannel : keyScan.addKey;
     const { positions, count } = command.routingKeys.find(request);
-    for (let i = 0; i < count; i++) if (!take(request.text(positions[i]))) break;
-    return !inquiry.isCrossSlot && (inquiry.slot === null || inquiry.owner !== null);
+    for (let i = 0; i < count; i++) if (!add(request.text(positions[i]))) break;
+    return !keyScan.isCrossSlot && (keyScan.slot === null || keyScan.owner !== null);
   }
 
-  private verdict(client: Client, nature: RequestNature): Verdict {
-    const { inquiry, view, server } = this;
-    const { slot, owner, target, isImporting, missingKeys } = inquiry;
+  private verdict(client: Client, traits: RequestTraits): Verdict {
+    const { keyScan, view, server } = this;
+    const { slot, owner, target, isImporting, missingKeys } = keyScan;
     const { values } = server.config;
     if (slot === null) return { kind: 'here', slot };
     if (owner === null || (owner === view.myself && view.slotsInDoubt?.has(slot) === true))
       return { kind: 'unserved', text: SLOT_NOT_SERVED };
-    if (inquiry.isCrossSlot) return { kind: 'cross-slot', text: CROSS_SLOT };
+    if (keyScan.isCrossSlot) return { kind: 'cross-slot', text: CROSS_SLOT };
     if (!view.isServing) {
-      const mayGoOn = nature.isShardPubSub
+      const mayGoOn = traits.isShardPubSub
         ? values['cluster-allow-pubsubshard-when-down']
         : values['cluster-allow-reads-when-down'];
       if (!mayGoOn) return { kind: 'down', text: CLUSTER_DOWN };
-      if (nature.writes) return { kind: 'read-only', text: CLUSTER_READ_ONLY };
+      if (traits.writes) return { kind: 'read-only', text: CLUSTER_READ_ONLY };
     }
-    const readsOurMaster = (client.isReadOnlyMode || nature.isShardPubSub) && !nature.writes;
+    const readsOurMaster = (client.isReadOnlyMode || traits.isShardPubSub) && !traits.writes;
     const isMine = owner === view.myself || (readsOurMaster && owner === view.myMaster);
     const isMigrating = isMine && target !== null;
-    if (nature.isMigrate && (isMigrating || isImporting)) return { kind: 'here', slot };
+    if (traits.isMigrate && (isMigrating || isImporting)) return { kind: 'here', slot };
     if (isMigrating && missingKeys > 0) {
-      if (inquiry.existingKeys > 0) return { kind: 'unstable', text: TRY_AGAIN };
+      if (keyScan.existingKeys > 0) return { kind: 'unstable', text: TRY_AGAIN };
       return { kind: 'elsewhere', text: `ASK ${slot} ${this.endpointOf(target, client)}` };
     }
-    if (isImporting && nature.isAsking) {
-      if (inquiry.hasSeveralKeys && missingKeys > 0) return { kind: 'unstable', text: TRY_AGAIN };
+    if (isImporting && traits.isAsking) {
+      if (keyScan.hasSeveralKeys && missingKeys > 0) return { kind: 'unstable', text: TRY_AGAIN };
       return { kind: 'here', slot };
     }
     if (isMine) return { kind: 'here', slot };
@@ -295,7 +296,7 @@ export class Redirections implements Gate, SlotRules {
   }
 }
 
-function natureOf(client: Client, command: Command): RequestNature {
+function traitsOf(client: Client, command: Command): RequestTraits {
   return {
     writes: command.isWrite,
     isShardPubSub: command.isShardPubSub,

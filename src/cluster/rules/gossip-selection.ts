@@ -12,7 +12,7 @@ const MIN_NODES = 3;
 export function chooseGossip(
   view: ClusterView,
   draw: (bound: number) => number,
-  tellsFailures = false,
+  gossipsFailures = false,
 ): KnownNode[] {
   const nodes = [...view.nodes];
   // The message need not describe its sender and its receiver.
@@ -28,7 +28,7 @@ export function chooseGossip(
     if (node.health === 'suspected' && node.membership === 'member') chosen.add(node);
     // Always include failed masters, because their replicas may still reach them, and reports that arrive only by chance would expire
     // there.
-    if (tellsFailures && node.health === 'failed' && node.slots.size > 0) chosen.add(node);
+    if (gossipsFailures && node.health === 'failed' && node.slots.size > 0) chosen.add(node);
   }
   return [...chosen];
 }

@@ -24,10 +24,10 @@ const STAY: MigrationChoice = { target: null, againMs: null };
  * Whether the shard provably keeps its data without this replica: its master, and as many replicas with data as the barrier requires, have
  * responded since they were pinged. Their health flags are not enough, because a dead node is suspected only after the node timeout.
  */
-export function keepsDataWithoutMe(view: ClusterView, askedAtMs: number, barrier: number): boolean {
+export function keepsDataWithoutMe(view: ClusterView, requestedAtMs: number, barrier: number): boolean {
   const { myself } = view;
   const { master } = myself;
-  const isHeard = ({ dataReceivedMs }: KnownNode): boolean => dataReceivedMs > askedAtMs;
+  const isHeard = ({ dataReceivedMs }: KnownNode): boolean => dataReceivedMs > requestedAtMs;
   if (master === null || !isHeard(master)) return false;
   const staying = [...master.replicas].filter(
     (replica) => replica !== myself && isHeard(replica) && replica.replicationOffset > 0,
@@ -46,10 +46,10 @@ export function chooseMigration(view: ClusterView, nowMs: number, rules: Migrati
   if (!view.isServing || usableReplicas(master) < 2) return STAY;
   const trusted = [...master.replicas].filter(({ health }) => health === 'alive').length;
   if (trusted <= rules.barrier) return STAY;
-  const most = maxOf([...view.nodes].map(usableReplicas));
-  if (usableReplicas(master) !== most || !hasSmallestId(view, most)) return STAY;
-  const ripe = orphans.find(({ orphanedAtMs }) => nowMs - orphanedAtMs > MIGRATION_DELAY_MS);
-  if (ripe !== undefined) return { target: ripe, againMs: null };
+  const maxReplicas = maxOf([...view.nodes].map(usableReplicas));
+  if (usableReplicas(master) !== maxReplicas || !hasSmallestId(view, maxReplicas)) return STAY;
+  const dueOrphan = orphans.find(({ orphanedAtMs }) => nowMs - orphanedAtMs > MIGRATION_DELAY_MS);
+  if (dueOrphan !== undefined) return { target: dueOrphan, againMs: null };
   return {
     target: null,
     againMs: minOf(orphans.map((orphan) => orphan.orphanedAtMs)) + MIGRATION_DELAY_MS + 1,
@@ -79,9 +79,9 @@ function updateOrphans(view: ClusterView, nowMs: number): KnownNode[] {
 }
 
 /** Only the replica with the smallest id moves, so that one moves at a time. */
-function hasSmallestId(view: ClusterView, most: number): boolean {
+function hasSmallestId(view: ClusterView, maxReplicas: number): boolean {
   for (const node of view.nodes) {
-    if (!node.isMaster || usableReplicas(node) !== most) continue;
+    if (!node.isMaster || usableReplicas(node) !== maxReplicas) continue;
     for (const replica of node.replicas) {
       if (replica.health !== 'failed' && replica.id < view.myself.id) return false;
     }

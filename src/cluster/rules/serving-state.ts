@@ -11,8 +11,8 @@ import { SLOT_COUNT } from '../../base/resp/key-slot.js';
  */
 const START_GRACE_MS = 2000;
 /** Limits of the delay after which a master that was in a minority serves again. (CLUSTER_MIN/MAX_REJOIN_DELAY) */
-const SHORTEST_REJOIN_MS = 500;
-const LONGEST_REJOIN_MS = 5000;
+const MIN_REJOIN_MS = 500;
+const MAX_REJOIN_MS = 5000;
 
 export interface ServingRules {
   readonly requiresFullCoverage: boolean;
@@ -22,7 +22,7 @@ export interface ServingRules {
 }
 
 export class ServingState {
-  private firstLookMs: number | null = null;
+  private firstEvaluationMs: number | null = null;
   private isCutOff = false;
   private cutOffMs = -Infinity;
 
@@ -41,7 +41,7 @@ export class ServingState {
   /** The time by which the other nodes will have informed this master if it was replaced while it was cut off. */
   rejoinMs(nodeTimeoutMs: number): number {
     if (this.isCutOff) return Infinity;
-    return this.cutOffMs + Math.min(Math.max(nodeTimeoutMs, SHORTEST_REJOIN_MS), LONGEST_REJOIN_MS);
+    return this.cutOffMs + Math.min(Math.max(nodeTimeoutMs, MIN_REJOIN_MS), MAX_REJOIN_MS);
   }
 
   /**
@@ -49,7 +49,7 @@ export class ServingState {
    * @returns when the state can change without another event; null: never
    */
   evaluate(view: ClusterView, nowMs: number, rules: ServingRules): number | null {
-    this.firstLookMs ??= nowMs;
+    this.firstEvaluationMs ??= nowMs;
     const masters = countMasters(view);
     view.size = masters.count;
     const isCovered = !rules.requiresFullCoverage || masters.covered === SLOT_COUNT;
@@ -59,7 +59,7 @@ export class ServingState {
       return null;
     }
     const isMaster = view.myself.isMaster;
-    const graceEndMs = this.isNew ? -Infinity : this.firstLookMs + START_GRACE_MS;
+    const graceEndMs = this.isNew ? -Infinity : this.firstEvaluationMs + START_GRACE_MS;
     if (isMaster && !view.isServing && nowMs < graceEndMs) return graceEndMs;
     const isInMinority = masters.alive < majorityOf(view.size);
     // Without slots no master counts for the majority, so this node cannot be in a minority.

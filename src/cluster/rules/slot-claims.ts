@@ -10,7 +10,7 @@ import { SlotSet, type Slot } from '../view/slots.js';
 
 export interface ClaimOutcome {
   /** How many slots the claimant has received. */
-  readonly rebound: number;
+  readonly reassignedCount: number;
   /** The slots that this node has lost. */
   readonly lost: readonly Slot[];
   /** How many slots this node, or its master if it is a replica, has lost. */
@@ -19,7 +19,7 @@ export interface ClaimOutcome {
   readonly displaced: readonly KnownNode[];
 }
 
-const NOTHING: ClaimOutcome = { rebound: 0, lost: [], lostByShard: 0, displaced: [] };
+const NOTHING: ClaimOutcome = { reassignedCount: 0, lost: [], lostByShard: 0, displaced: [] };
 
 /** Applies a master's slot claims, made under its config epoch, to the view. */
 export function applyClaims(
@@ -42,23 +42,23 @@ export function applyClaims(
   }
   const displaced: KnownNode[] = [];
   let lost: Slot[] = [];
-  let rebound = 0;
+  let reassignedCount = 0;
   let lostByShard = 0;
   for (const [owner, share] of view.byOwner(wanted)) {
     const won = owner === null || owner.configEpoch < epoch ? share : share.intersection(unclaimed);
     view.setOwnerOfAll(won, claimant);
     for (const slot of view.migratingTo.keys()) if (won.has(slot)) view.migratingTo.delete(slot);
-    rebound += won.size;
+    reassignedCount += won.size;
     if (owner === null) continue;
     if (owner === view.myself) lost = [...won];
     if (owner === myMaster) lostByShard = won.size;
     if (owner.slots.size === 0) displaced.push(owner);
   }
-  return { rebound, lost, lostByShard, displaced };
+  return { reassignedCount, lost, lostByShard, displaced };
 }
 
 /** The owner of the first slot for which these claims are outdated. The claimant needs an UPDATE about it. */
-export function betterOwner(
+export function newerOwner(
   view: ClusterView,
   claimant: KnownNode,
   epoch: Epoch,
@@ -77,21 +77,21 @@ export function claimedSlots(view: ClusterView, owner: KnownNode): Uint8Array {
 }
 
 /** The greatest epoch of any known node. */
-export function greatestEpoch(view: ClusterView): Epoch {
-  const greatest = greatestConfigEpoch(view);
-  return greatest > view.currentEpoch ? greatest : view.currentEpoch;
+export function maxEpoch(view: ClusterView): Epoch {
+  const max = maxConfigEpoch(view);
+  return max > view.currentEpoch ? max : view.currentEpoch;
 }
 
-export function greatestConfigEpoch(view: ClusterView): Epoch {
-  let greatest = NO_EPOCH;
-  for (const { configEpoch } of view.nodes) if (configEpoch > greatest) greatest = configEpoch;
-  return greatest;
+export function maxConfigEpoch(view: ClusterView): Epoch {
+  let max = NO_EPOCH;
+  for (const { configEpoch } of view.nodes) if (configEpoch > max) max = configEpoch;
+  return max;
 }
 
 /** Whether this node's claims need a greater configuration epoch to win. */
 export function needsGreaterEpoch(view: ClusterView): boolean {
   const mine = view.myself.configEpoch;
-  return mine === NO_EPOCH || mine !== greatestEpoch(view);
+  return mine === NO_EPOCH || mine !== maxEpoch(view);
 }
 
 /** Whether this node must get a new epoch: of two masters with the same epoch, the one with the smaller id does. */

@@ -24,7 +24,7 @@ export interface VoteRequest {
    * With `cluster-election-delay fast` the candidate may repeat its request immediately, and gets the same vote again or, in a newer epoch,
    * a new one. Redis makes it wait so that the winner of an election can announce itself, but a replica that asks again has not won.
    */
-  readonly mayAskAgain: boolean;
+  readonly mayRepeatRequest: boolean;
 }
 
 export type VoteDenial =
@@ -51,7 +51,7 @@ export function decideVote(
   if (lastVoteEpoch >= currentEpoch) {
     // Grant the same vote again, because the first reply may have been lost.
     if (
-      request.mayAskAgain &&
+      request.mayRepeatRequest &&
       epoch === lastVoteEpoch &&
       view.ledger.voteOn(VOTE_SUBJECT).candidate === candidate.id
     ) {
@@ -88,8 +88,8 @@ function waitAfterVoteMs(
   const { lastVote } = master;
   // A master with a later epoch has won its slots back, so that election is over.
   if (lastVote === null || master.configEpoch > lastVote.epoch) return 0;
-  const { candidate, isForced, mayAskAgain } = request;
-  if (lastVote.candidate === candidate && (mayAskAgain || isForced)) return 0;
+  const { candidate, isForced, mayRepeatRequest } = request;
+  if (lastVote.candidate === candidate && (mayRepeatRequest || isForced)) return 0;
   return lastVote.atMs + Math.min(2 * nodeTimeoutMs, isForced ? MANUAL_FAILOVER_MS : Infinity) - nowMs;
 }
 

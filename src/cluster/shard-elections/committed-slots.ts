@@ -4,24 +4,26 @@
  */
 import { LAST_EPOCH, laterEpoch, NO_EPOCH, toEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId } from '../../failover/identity.js';
-import type { MoveRecords } from '../move-records.js';
+import type { SlotMoveRecords } from '../slot-move-records.js';
 import type { NodeContext } from '../node-context.js';
-import { greatestEpoch } from '../rules/slot-claims.js';
+import { maxEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';
 import type { SlotSet } from '../view/slots.js';
 import { ownedRecord, OwnershipRecords, tookRecord, UNOWNED } from './ownership-records.js';
 
 export class CommittedSlots {
-  private readonly recorded = new OwnershipRecords((electsInShard) => this.setRule(electsInShard));
+  private readonly recorded = new OwnershipRecords((usesShardElections) =>
+    this.setElectionMode(usesShardElections),
+  );
   /** Until the start the view has the slots of nodes.conf, which must not overwrite the ownership record. */
   private hasStarted = false;
 
   constructor(
     private readonly context: NodeContext,
-    private readonly records: MoveRecords,
+    private readonly records: SlotMoveRecords,
   ) {
     records.add(this.recorded);
-    context.view.electsInShard &&= context.values['cluster-shard-elections'];
+    context.view.usesShardElections &&= context.values['cluster-shard-elections'];
   }
 
   /** The shard's slots according to this node's dataset; null without an ownership record. */
@@ -31,11 +33,11 @@ export class CommittedSlots {
 
   /** Called once the dataset is loaded. A master restores its slots from the ownership record. */
   start(): void {
-    const { myself, electsInShard } = this.context.view;
-    this.records.takeLoaded();
+    const { myself, usesShardElections } = this.context.view;
+    this.records.applyLoadedRecords();
     this.hasStarted = true;
     // A process that does not maintain the record may have used these files since it was written.
-    if (!electsInShard) this.recorded.owned = null;
+    if (!usesShardElections) this.recorded.owned = null;
     if (myself.isMaster) this.restore(myself);
   }
 
@@ -54,9 +56,9 @@ export class CommittedSlots {
   }
 
   /** On the leader: records whether the shard uses shard elections or Redis's rules. */
-  declare(electsInShard: boolean): void {
-    this.setRule(electsInShard);
-    if (electsInShard) this.writeOwned();
+  recordElectionMode(usesShardElections: boolean): void {
+    this.setElectionMode(usesShardElections);
+    if (usesShardElections) this.writeOwned();
     else this.write(UNOWNED);
   }
 
@@ -76,7 +78,7 @@ export class CommittedSlots {
 
   /** Reserves an epoch above all known ones, and returns it. */
   reserveNext(skippedCount = 0): Epoch {
-    const wanted = greatestEpoch(this.context.view) + BigInt(1 + skippedCount);
+    const wanted = maxEpoch(this.context.view) + BigInt(1 + skippedCount);
     const epoch = wanted > LAST_EPOCH ? LAST_EPOCH : toEpoch(wanted);
     this.reserve(epoch);
     return epoch;
@@ -86,32 +88,32 @@ export class CommittedSlots {
    * Records that this master has acquired slots in an atomic migration, because the source may query the outcome after the slots have moved
    * on.
    */
-  noteTaken(name: string, sourceId: string): void {
+  recordAcquired(name: string, sourceId: string): void {
     if (!this.isRecording) return;
     this.record();
     this.write(tookRecord(this.context.view.find(toNodeId(sourceId))?.shardId ?? sourceId, name));
   }
 
-  hasTaken(name: string): boolean {
-    return this.recorded.hasTaken(name);
+  hasAcquired(name: string): boolean {
+    return this.recorded.hasAcquired(name);
   }
 
-  setRule(isWanted: boolean): void {
+  setElectionMode(isWanted: boolean): void {
     const { view, store, log, values } = this.context;
-    const electsInShard = isWanted && values['cluster-shard-elections'];
-    if (view.electsInShard === electsInShard) return;
-    view.electsInShard = electsInShard;
-    store.saveBinding();
+    const usesShardElections = isWanted && values['cluster-shard-elections'];
+    if (view.usesShardElections === usesShardElections) return;
+    view.usesShardElections = usesShardElections;
+    store.saveBeforeSending();
     log.notice(
-      electsInShard
+      usesShardElections
         ? 'This shard now elects its master by itself.'
         : 'A failover of this shard now needs the votes of a majority of the masters.',
     );
   }
 
   private get isRecording(): boolean {
-    const { electsInShard, myself } = this.context.view;
-    return electsInShard && myself.isMaster && this.hasStarted;
+    const { usesShardElections, myself } = this.context.view;
+    return usesShardElections && myself.isMaster && this.hasStarted;
   }
 
   private writeOwned(reserved = NO_EPOCH): void {

@@ -6,7 +6,7 @@
  * - `took shard name`: the last atomic migration that this shard has received from the named shard. A source has at most one open grant.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import type { RecordedState } from '../move-records.js';
+import type { RecordedState } from '../slot-move-records.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';
 
@@ -16,7 +16,7 @@ import { SlotSet } from '../view/slots.js';
  */
 const MAX_SOURCE_SHARDS = 2048;
 
-export interface Owned {
+export interface OwnershipRecord {
   readonly epoch: Epoch;
   readonly reservedEpoch: Epoch;
   readonly slots: SlotSet;
@@ -26,15 +26,15 @@ export const UNOWNED = 'unowned';
 
 export class OwnershipRecords implements RecordedState {
   readonly isPermanent = true;
-  owned: Owned | null = null;
+  owned: OwnershipRecord | null = null;
   private readonly lastMoves = new Map<string, string>();
 
   /** @param onLive called when this replica's master records whether the shard uses shard elections */
-  constructor(private readonly onLive: (electsInShard: boolean) => void) {}
+  constructor(private readonly onLive: (usesShardElections: boolean) => void) {}
 
   apply(record: string, isLive: boolean): void {
     const [kind, first = '', second = '', ...ranges] = record.split(' ');
-    if (kind === 'took') this.noteMove(first, second);
+    if (kind === 'took') this.recordMove(first, second);
     if (kind !== 'owned' && kind !== UNOWNED) return;
     const [epoch, reservedEpoch] = [parseEpoch(first), parseEpoch(second)];
     const slots = ranges.length === 0 ? new SlotSet() : parseRanges(ranges.join(' '));
@@ -43,7 +43,7 @@ export class OwnershipRecords implements RecordedState {
     if (isLive) this.onLive(this.owned !== null);
   }
 
-  hasTaken(name: string): boolean {
+  hasAcquired(name: string): boolean {
     return [...this.lastMoves.values()].includes(name);
   }
 
@@ -57,7 +57,7 @@ export class OwnershipRecords implements RecordedState {
     this.lastMoves.clear();
   }
 
-  private noteMove(shardId: string, name: string): void {
+  private recordMove(shardId: string, name: string): void {
     const { lastMoves } = this;
     lastMoves.delete(shardId);
     lastMoves.set(shardId, name);
@@ -65,7 +65,7 @@ export class OwnershipRecords implements RecordedState {
   }
 }
 
-export function ownedRecord({ epoch, reservedEpoch, slots }: Owned): string {
+export function ownedRecord({ epoch, reservedEpoch, slots }: OwnershipRecord): string {
   return `owned ${epoch} ${reservedEpoch} ${formatRanges(slots)}`.trimEnd();
 }
 

@@ -3,16 +3,16 @@
  * announced. So a replaced master cannot obtain one, and a shard's epochs grow with its terms.
  */
 import { laterEpoch } from '../../failover/epoch.js';
-import type { GroupConfirmation } from '../group-confirmation.js';
+import type { CommitWaiter } from '../commit-waiter.js';
 import type { Messenger } from '../messenger.js';
 import type { NodeContext } from '../node-context.js';
 import type { WorkScheduler } from '../work-scheduler.js';
 import type { CommittedSlots } from './committed-slots.js';
 
-export interface ShardEpochParts {
+export interface ShardEpochDependencies {
   readonly context: NodeContext;
   readonly committedSlots: CommittedSlots;
-  readonly confirmation: GroupConfirmation;
+  readonly confirmation: CommitWaiter;
   readonly messenger: Messenger;
   readonly scheduler: WorkScheduler;
 }
@@ -21,7 +21,7 @@ export class ShardEpoch {
   private isWanted = false;
   private cancelCommit: (() => void) | null = null;
 
-  constructor(private readonly parts: ShardEpochParts) {}
+  constructor(private readonly dependencies: ShardEpochDependencies) {}
 
   get isRising(): boolean {
     return this.isWanted || this.cancelCommit !== null;
@@ -32,7 +32,7 @@ export class ShardEpoch {
    */
   raise(): void {
     this.isWanted = this.cancelCommit === null;
-    this.parts.scheduler.wake();
+    this.dependencies.scheduler.wake();
   }
 
   cancel(): void {
@@ -44,7 +44,7 @@ export class ShardEpoch {
   /** Called while this node leads and may write records. */
   runDue(): void {
     if (!this.isWanted) return;
-    const { context, committedSlots, confirmation, messenger, scheduler } = this.parts;
+    const { context, committedSlots, confirmation, messenger, scheduler } = this.dependencies;
     const { view, store, log } = context;
     const epoch = committedSlots.reserveNext(this.shardRank);
     this.isWanted = false;
@@ -53,7 +53,7 @@ export class ShardEpoch {
       view.ledger.observe(epoch);
       view.myself.configEpoch = laterEpoch(view.myself.configEpoch, epoch);
       log.notice(`New configEpoch set to ${view.myself.configEpoch}`);
-      store.saveBinding();
+      store.saveBeforeSending();
       messenger.broadcastPong();
       scheduler.wake();
     });
@@ -64,7 +64,7 @@ export class ShardEpoch {
    * collisions.
    */
   private get shardRank(): number {
-    const { nodes, myself } = this.parts.context.view;
+    const { nodes, myself } = this.dependencies.context.view;
     return [...nodes].filter(({ slots, shardId }) => slots.size > 0 && shardId < myself.shardId).length;
   }
 }

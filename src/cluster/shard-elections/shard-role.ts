@@ -1,11 +1,11 @@
 /**
- * With `cluster-shard-elections` a shard's durable group elects its leader like any other group (failover/durable/policies/listed.ts). This
+ * With `cluster-shard-elections` a shard's durable group elects its leader like any other group (failover/durable/policies/self-electing-policy.ts). This
  * class applies the result to the node's role and announces it. On the leader it also records the shard's election mode.
  */
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
 import type { MemberAddress } from '../../failover/durable/group-record.js';
 import { hasFormed } from '../../failover/durable/quorum.js';
-import { CANDIDATE_MS } from '../../failover/durable/times.js';
+import { CANDIDATE_TIMEOUT_MS } from '../../failover/durable/timeouts.js';
 import { laterEpoch } from '../../failover/epoch.js';
 import type { Replication } from '../../replication/replication.js';
 import type { MessageHeader } from '../bus/message.js';
@@ -13,20 +13,20 @@ import { describeNode, peerReference, type FailoverEventPublisher } from '../eve
 import type { ManualFailover } from '../manual-failover.js';
 import type { Messenger } from '../messenger.js';
 import type { NodeContext } from '../node-context.js';
-import type { OwnRole } from '../own-role.js';
-import type { SlotOwnership } from '../ownership.js';
+import type { LocalRole } from '../local-role.js';
+import type { SlotOwnership } from '../slot-ownership.js';
 import type { KnownNode } from '../view/node.js';
 import { replicationPortOf } from '../view/ports.js';
 import type { WorkScheduler } from '../work-scheduler.js';
-import { shouldElectInShard } from './activation.js';
+import { shouldUseShardElections } from './activation.js';
 import type { CommittedSlots } from './committed-slots.js';
 import type { ShardEpoch } from './shard-epoch.js';
 
-export interface ShardRoleParts {
+export interface ShardRoleDependencies {
   readonly context: NodeContext;
   readonly keyspace: Keyspace;
   readonly replication: Replication;
-  readonly role: OwnRole;
+  readonly role: LocalRole;
   readonly ownership: SlotOwnership;
   readonly committedSlots: CommittedSlots;
   readonly shardEpoch: ShardEpoch;
@@ -48,21 +48,22 @@ export class ShardRole {
   /** Publishes the events of this node's promotion, which name its new epoch. */
   private publishPromotion: (() => void) | null = null;
 
-  constructor(private readonly parts: ShardRoleParts) {}
+  constructor(private readonly dependencies: ShardRoleDependencies) {}
 
   start(): void {
-    if (!this.parts.context.values['cluster-shard-elections']) return;
+    if (!this.dependencies.context.values['cluster-shard-elections']) return;
     this.hasStarted = true;
-    this.parts.replication.group.stepListeners.push(() => this.observeGroup());
+    this.dependencies.replication.group.stepListeners.push(() => this.observeGroup());
     this.observeGroup();
   }
 
   /** Promotes this replica, because the group has elected it or an operator accepts the loss of writes. */
   promote(acceptsLoss = false): void {
-    const { context, committedSlots, role, messenger, events, manualFailover, shardEpoch } = this.parts;
+    const { context, committedSlots, role, messenger, events, manualFailover, shardEpoch } =
+      this.dependencies;
     const { myself } = context.view;
     const former = myself.master;
-    if (!this.hasStarted || !context.view.electsInShard || former === null) return;
+    if (!this.hasStarted || !context.view.usesShardElections || former === null) return;
     const [master, peer, forced] = [peerReference(former), peerReference(myself), manualFailover.isReady];
     events.publish({ kind: 'attempt-started', master, reasons: 'its shard has elected it' });
     myself.configEpoch = laterEpoch(myself.configEpoch, former.configEpoch);
@@ -81,7 +82,7 @@ export class ShardRole {
 
   /** Follows the leader that the group has found. If no known node has that address, {@link handleHeader} finds the leader later. */
   followAddress({ host, port }: MemberAddress): void {
-    const { context, replication } = this.parts;
+    const { context, replication } = this.dependencies;
     const { view } = context;
     // A node that has lost its disk leaves a second entry with the same address. Prefer the one heard from last, or the current master
     // after a restart.
@@ -107,13 +108,13 @@ export class ShardRole {
    * switchover.
    */
   handleHeader(sender: KnownNode, { masterId }: MessageHeader): void {
-    const { context, replication, manualFailover } = this.parts;
-    const { myself, electsInShard } = context.view;
+    const { context, replication, manualFailover } = this.dependencies;
+    const { myself, usesShardElections } = context.view;
     const { group, role } = replication;
     if (sender === myself.master) this.masterOfMasterId = masterId;
     // A master without shard elections sends no heartbeats, and does not maintain the ownership record.
     if (sender === myself.master && sender.shardElections === 'unsupported')
-      this.parts.committedSlots.setRule(false);
+      this.dependencies.committedSlots.setElectionMode(false);
     if (
       !this.hasStarted ||
       sender.shardElections !== 'leading' ||
@@ -126,47 +127,49 @@ export class ShardRole {
     const leads = group.isLeading && !this.isReplacedBy(sender);
     const isMasterGone = sender.id === this.masterOfMasterId || myself.master?.hasNoAddress === true;
     const hasLeader = leads || (isLinked && !isMasterGone);
-    const awaitsWinner = electsInShard && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_MS;
+    const awaitsWinner =
+      usesShardElections && !myself.isMaster && group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
     const isElecting = awaitsWinner || group.machine.isCampaigning || group.machine.isElected;
     if (sender === manualFailover.successor || !(hasLeader || isElecting)) this.follow(sender);
   }
 
   roleChanged(): void {
-    this.parts.shardEpoch.cancel();
+    this.dependencies.shardEpoch.cancel();
     this.publishPromotion = null;
     this.announcedTerm = 0;
     this.masterOfMasterId = null;
   }
 
   runDue(): void {
-    const { context, replication, shardEpoch } = this.parts;
+    const { context, replication, shardEpoch } = this.dependencies;
     const { view, store } = context;
     const { group } = replication;
     if (!this.hasStarted || !group.isLeading || !replication.mayAppend) return;
     // A replica that starts without an address of its master campaigns as a master.
-    if (view.electsInShard && !view.myself.isMaster) this.promote();
+    if (view.usesShardElections && !view.myself.isMaster) this.promote();
     if (!view.myself.isMaster) return;
     const term = group.record?.term.number ?? 0;
-    if (term !== this.announcedTerm && view.electsInShard) shardEpoch.raise();
+    if (term !== this.announcedTerm && view.usesShardElections) shardEpoch.raise();
     this.announcedTerm = term;
-    this.declareRule();
+    this.recordElectionMode();
     shardEpoch.runDue();
     if (this.publishPromotion === null || shardEpoch.isRising) return;
-    store.whenBindingSaved(this.publishPromotion);
+    store.whenSafeToSend(this.publishPromotion);
     this.publishPromotion = null;
   }
 
-  private declareRule(): void {
-    const { context, replication, committedSlots, shardEpoch, ownership, messenger } = this.parts;
+  private recordElectionMode(): void {
+    const { context, replication, committedSlots, shardEpoch, ownership, messenger } = this.dependencies;
     const { view } = context;
     const { record } = replication.group;
-    const wasElecting = view.electsInShard;
-    if (!wasElecting && (record === null || !hasFormed(record) || ownership.endedImports.hasReopened)) return;
-    const elects = record !== null && shouldElectInShard(view);
+    const wasElecting = view.usesShardElections;
+    if (!wasElecting && (record === null || !hasFormed(record) || ownership.completedImports.hasReopened))
+      return;
+    const elects = record !== null && shouldUseShardElections(view);
     if (elects === wasElecting && this.declaredState === this.groupState) return;
     this.declaredState = this.groupState;
-    committedSlots.declare(elects);
-    if (view.electsInShard === wasElecting) return;
+    committedSlots.recordElectionMode(elects);
+    if (view.usesShardElections === wasElecting) return;
     // Replicas without shard elections follow only a greater epoch, so they could not confirm one first.
     if (shardEpoch.isRising) ownership.bumpEpoch();
     shardEpoch.cancel();
@@ -174,7 +177,7 @@ export class ShardRole {
   }
 
   private follow(leader: KnownNode): void {
-    const { context, role, messenger, events, scheduler } = this.parts;
+    const { context, role, messenger, events, scheduler } = this.dependencies;
     const { view, store, log } = context;
     const former = view.myMaster;
     log.notice(`Configuration change detected. Reconfiguring myself as a replica of ${describeNode(leader)}`);
@@ -185,7 +188,7 @@ export class ShardRole {
       events.publishSwitch(former, leader);
     }
     role.follow(leader);
-    store.saveBinding();
+    store.saveBeforeSending();
     messenger.broadcastPong();
     scheduler.wake();
   }
@@ -195,7 +198,7 @@ export class ShardRole {
    * form, and it has neither data nor acknowledged writes to lose.
    */
   private isReplacedBy(leader: KnownNode): boolean {
-    const { context, keyspace, replication } = this.parts;
+    const { context, keyspace, replication } = this.dependencies;
     const { record } = replication.group;
     const isUnformed = record !== null && !hasFormed(record);
     // A successor that needs this node for its quorum cannot commit a greater epoch yet, but it has the longer history.
@@ -206,12 +209,12 @@ export class ShardRole {
   }
 
   private isOfShard(node: KnownNode): boolean {
-    const { myself } = this.parts.context.view;
+    const { myself } = this.dependencies.context.view;
     return node !== myself && node.shardId === myself.shardId && !node.hasNoAddress;
   }
 
   private observeGroup(): void {
-    const { replication, scheduler } = this.parts;
+    const { replication, scheduler } = this.dependencies;
     const { stateName, record } = replication.group;
     const links = replication.replicas.list.flatMap(({ memberId, client }) =>
       memberId === null ? [] : client.id,

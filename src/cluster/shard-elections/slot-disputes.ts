@@ -11,8 +11,8 @@ import { describeNode } from '../events.js';
 import type { Messenger } from '../messenger.js';
 import type { NodeContext } from '../node-context.js';
 import type { OpenSlots } from '../open-slots/open-slots.js';
-import type { EndedImports } from '../rules/ended-imports.js';
-import { SlotQuestion } from '../slot-migration/slot-question.js';
+import type { CompletedImports } from '../rules/completed-imports.js';
+import { SlotOwnerQuery } from '../slot-migration/slot-owner-query.js';
 import type { KnownNode } from '../view/node.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';
@@ -20,15 +20,15 @@ import type { WorkScheduler } from '../work-scheduler.js';
 import type { ShardEpoch } from './shard-epoch.js';
 
 /** Disputes within this interval share one query, because a key-by-key resharding causes a short dispute for each slot. */
-const QUESTION_INTERVAL_MS = 100;
+const QUERY_INTERVAL_MS = 100;
 
-export interface SlotDisputesParts {
+export interface SlotDisputesDependencies {
   readonly server: Server;
   readonly context: NodeContext;
   readonly group: DurableGroup;
   readonly shardEpoch: ShardEpoch;
   readonly openSlots: OpenSlots;
-  readonly endedImports: EndedImports;
+  readonly completedImports: CompletedImports;
   readonly messenger: Messenger;
   readonly scheduler: WorkScheduler;
 }
@@ -39,21 +39,21 @@ interface Claim {
 }
 
 export class SlotDisputes {
-  /** The slots granted to another master. Only the outcome of their migration decides who owns them (slot-migration/outcome-search.ts). */
+  /** The slots granted to another master. Only the outcome of their migration decides who owns them (slot-migration/grant-resolver.ts). */
   grantedSlots: () => SlotSet = () => new SlotSet();
   private readonly claims = new Map<KnownNode, Claim>();
-  private readonly questions = new Map<KnownNode, SlotQuestion>();
-  private nextQuestionMs = 0;
+  private readonly queries = new Map<KnownNode, SlotOwnerQuery>();
+  private nextQueryMs = 0;
 
-  constructor(private readonly parts: SlotDisputesParts) {}
+  constructor(private readonly dependencies: SlotDisputesDependencies) {}
 
   /** The given slots that this master owns and is not moving away. */
   heldAmong(slots: SlotSet): SlotSet {
-    return this.ownedAmong(slots).difference(SlotSet.of(this.parts.context.view.migratingTo.keys()));
+    return this.ownedAmong(slots).difference(SlotSet.of(this.dependencies.context.view.migratingTo.keys()));
   }
 
-  noteClaim(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
-    const { context, shardEpoch } = this.parts;
+  onClaim(claimant: KnownNode, epoch: Epoch, bitmap: Uint8Array): void {
+    const { context, shardEpoch } = this.dependencies;
     const { myself, ledger } = context.view;
     if (!myself.isMaster || epoch < myself.configEpoch) return;
     ledger.observe(epoch);
@@ -76,71 +76,71 @@ export class SlotDisputes {
   /** Returns the next deadline. */
   runDue(nowMs: number): number {
     if (this.claims.size === 0 || !this.mayDecide) return Infinity;
-    if (nowMs < this.nextQuestionMs) return this.nextQuestionMs;
-    this.nextQuestionMs = nowMs + QUESTION_INTERVAL_MS;
+    if (nowMs < this.nextQueryMs) return this.nextQueryMs;
+    this.nextQueryMs = nowMs + QUERY_INTERVAL_MS;
     for (const [claimant, { epoch, slots }] of this.claims) {
-      if (this.questions.has(claimant)) continue;
+      if (this.queries.has(claimant)) continue;
       this.claims.delete(claimant);
-      this.ask(claimant, { epoch, slots: this.ownedAmong(slots) });
+      this.queryClaimant(claimant, { epoch, slots: this.ownedAmong(slots) });
     }
     return Infinity;
   }
 
   clear(): void {
-    for (const question of this.questions.values()) question.close();
-    this.questions.clear();
+    for (const query of this.queries.values()) query.close();
+    this.queries.clear();
     this.claims.clear();
   }
 
   private get mayDecide(): boolean {
-    const { electsInShard, isPausedForFailover } = this.parts.context.view;
-    return electsInShard && !isPausedForFailover && this.parts.group.isLeading;
+    const { usesShardElections, isPausedForFailover } = this.dependencies.context.view;
+    return usesShardElections && !isPausedForFailover && this.dependencies.group.isLeading;
   }
 
   private ownedAmong(slots: SlotSet): SlotSet {
-    return slots.intersection(this.parts.context.view.myself.slots).difference(this.grantedSlots());
+    return slots.intersection(this.dependencies.context.view.myself.slots).difference(this.grantedSlots());
   }
 
-  private ask(claimant: KnownNode, claim: Claim): void {
-    const { server, context, scheduler } = this.parts;
+  private queryClaimant(claimant: KnownNode, claim: Claim): void {
+    const { server, context, scheduler } = this.dependencies;
     const { view } = context;
-    const { gainCount } = view;
+    const { slotGainCount } = view;
     if (claim.slots.size === 0) return;
     if (claimant.hasNoAddress) return this.outbid(claimant, claim);
-    const words = ['HELD', ...formatRanges(claim.slots).split(' ')];
-    const question = new SlotQuestion(server, claimant, words, (reply) => {
-      this.questions.delete(claimant);
+    const args = ['HELD', ...formatRanges(claim.slots).split(' ')];
+    const query = new SlotOwnerQuery(server, claimant, args, (reply) => {
+      this.queries.delete(claimant);
       scheduler.wake();
       if (view.find(claimant.id) !== claimant) return;
       const held = parseHeld(reply);
       // A slot may have left and come back since the claimant responded.
-      const isOutdated = held.slots.size > 0 && view.gainCount !== gainCount;
+      const isOutdated = held.slots.size > 0 && view.slotGainCount !== slotGainCount;
       if (this.mayDecide && !isOutdated) this.decide(claimant, claim, held);
       else if (!this.claims.has(claimant)) this.claims.set(claimant, claim);
     });
-    this.questions.set(claimant, question);
+    this.queries.set(claimant, query);
   }
 
   private decide(claimant: KnownNode, claim: Claim, held: Claim): void {
     const lost = this.ownedAmong(held.slots.intersection(claim.slots));
     // Two shards hold one slot only after an operator has assigned it. The epochs then make sure that only one of them concedes.
-    if (held.epoch <= this.parts.context.view.myself.configEpoch) lost.deleteAll(this.heldAmong(lost));
+    if (held.epoch <= this.dependencies.context.view.myself.configEpoch) lost.deleteAll(this.heldAmong(lost));
     this.concede(lost, claimant);
     this.outbid(claimant, claim);
   }
 
   private outbid(claimant: KnownNode, { epoch, slots }: Claim): void {
-    const { myself, migratingTo } = this.parts.context.view;
+    const { myself, migratingTo } = this.dependencies.context.view;
     const kept = this.ownedAmong(slots);
     for (const [slot, target] of migratingTo) if (target.shardId === claimant.shardId) kept.delete(slot);
-    if (kept.size > 0 && epoch >= myself.configEpoch) this.parts.shardEpoch.raise();
+    if (kept.size > 0 && epoch >= myself.configEpoch) this.dependencies.shardEpoch.raise();
   }
 
   private concede(slots: SlotSet, owner: KnownNode): void {
-    const { server, context, endedImports, openSlots, messenger } = this.parts;
+    const { server, context, completedImports, openSlots, messenger } = this.dependencies;
     const { view, store, log } = context;
     if (slots.size === 0) return;
-    endedImports.forget(slots);
+    completedImports.forget(slots);
     view.setOwnerOfAll(slots, owner);
     view.changedMoves.addAll(slots);
     for (const slot of slots) view.migratingTo.delete(slot);

@@ -4,7 +4,7 @@
  */
 import type { Value } from '../../data/keyspace/value.js';
 import type { DumpEncoder } from '../../engine/persistence/rdb/dump-payload.js';
-import { writeLatin1 } from '../../base/resp/byte-ranges.js';
+import { writeLatin1 } from '../../base/resp/buffer-operations.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import { writeHeader } from '../../base/resp/number-bytes.js';
 

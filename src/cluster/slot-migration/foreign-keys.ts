@@ -7,7 +7,7 @@ import type { KnownNode } from '../view/node.js';
 import { formatRanges } from '../view/slot-ranges.js';
 import { SlotSet, type Slot } from '../view/slots.js';
 import { ImportMarks, type ImportMark, type MarkKind, type RecordKind } from './import-marks.js';
-import type { MigrationParts } from './migration-parts.js';
+import type { MigrationDependencies } from './migration-types.js';
 import { laterEpoch, type Epoch } from '../../failover/epoch.js';
 
 export class ForeignKeys {
@@ -15,8 +15,8 @@ export class ForeignKeys {
   /** Names of marks whose keys are being deleted. */
   private readonly dropping = new Set<string>();
 
-  constructor(private readonly parts: MigrationParts) {
-    const { server, context, records } = parts;
+  constructor(private readonly dependencies: MigrationDependencies) {
+    const { server, context, records } = dependencies;
     const { view, store } = context;
     this.marks = new ImportMarks(server.keyspace, (mark, epoch) => {
       const { master } = view.myself;
@@ -31,20 +31,20 @@ export class ForeignKeys {
   }
 
   /** On promotion: claims the slots that the former master was about to acquire. */
-  claimTaken(): void {
-    const { context, ownership } = this.parts;
+  claimGranted(): void {
+    const { context, ownership } = this.dependencies;
     const { view } = context;
     for (const mark of this.marks.all) {
       if (mark.epoch === null) continue;
-      if (view.electsInShard) {
-        this.completeTaking(mark, mark.epoch);
+      if (view.usesShardElections) {
+        this.completeAcquisition(mark, mark.epoch);
         continue;
       }
       for (const [source, share] of this.sharesOfSource(mark)) {
         // The source has stopped waiting and has kept the slots.
         if (source.id === mark.owner && source.configEpoch > mark.epoch) continue;
         view.setOwnerOfAll(share, view.myself);
-        ownership.endedImports.add(share, source);
+        ownership.completedImports.add(share, source);
       }
     }
   }
@@ -53,21 +53,21 @@ export class ForeignKeys {
    * With shard elections the `taking` record alone decides, because the source keeps the slots only after this shard has revoked that
    * record.
    */
-  private completeTaking({ name, owner, slots }: ImportMark, epoch: Epoch): void {
+  private completeAcquisition({ name, owner, slots }: ImportMark, epoch: Epoch): void {
     const {
       context: { view },
       committedSlots,
-    } = this.parts;
-    if (committedSlots.hasTaken(name)) return;
+    } = this.dependencies;
+    if (committedSlots.hasAcquired(name)) return;
     view.ledger.observe(epoch);
     view.myself.configEpoch = laterEpoch(view.myself.configEpoch, epoch);
     view.setOwnerOfAll(slots, view.myself);
-    committedSlots.noteTaken(name, owner);
+    committedSlots.recordAcquired(name, owner);
   }
 
   /** The slots of an import that still belong to the source's shard, by their owners. */
   private sharesOfSource({ slots, owner }: ImportMark): Map<KnownNode, SlotSet> {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     const shardId = view.find(toNodeId(owner))?.shardId;
     const shares = new Map<KnownNode, SlotSet>();
     for (const [node, share] of view.byOwner(slots))
@@ -81,11 +81,11 @@ export class ForeignKeys {
    * @param isOfOtherShard the dataset is an old copy of another shard, whose keys would reappear if one of its slots moved here
    */
   dropInherited(isOfOtherShard = false): void {
-    const { server, context, slotIndex } = this.parts;
+    const { server, context, slotIndex } = this.dependencies;
     const { view, log } = context;
     const left = new SlotSet();
-    const isOthers = (slot: Slot): boolean => ![null, view.myself].includes(view.ownerOf(slot));
-    const copied = isOfOtherShard ? (slotIndex.occupiedSlots() as Slot[]).filter(isOthers) : [];
+    const isForeignSlot = (slot: Slot): boolean => ![null, view.myself].includes(view.ownerOf(slot));
+    const copied = isOfOtherShard ? (slotIndex.occupiedSlots() as Slot[]).filter(isForeignSlot) : [];
     for (const slot of [...view.givenAway, ...copied]) {
       if (slotIndex.countIn(slot) > 0 && server.keyspace.hiddenSlots?.has(slot) !== true) left.add(slot);
     }
@@ -102,15 +102,15 @@ export class ForeignKeys {
    * Keeps keys of foreign slots that no record or mark explains, such as those inherited from a Redis master. They may be the only copies,
    * so the slot is set to importing, or claimed if it has no owner.
    */
-  keepUnexplained(): void {
-    const { server, context, slotIndex } = this.parts;
+  keepUntrackedKeys(): void {
+    const { server, context, slotIndex } = this.dependencies;
     const { view, log, store } = context;
     for (const slot of slotIndex.occupiedSlots() as Slot[]) {
       const owner = view.ownerOf(slot);
       if (owner === view.myself || view.importingFrom.has(slot) || view.givenAway.has(slot)) continue;
       if (server.keyspace.hiddenSlots?.has(slot) === true) continue;
       // With shard elections, keys alone do not entitle a shard to a slot that its ownership record lacks.
-      if (owner === null && view.electsInShard) continue;
+      if (owner === null && view.usesShardElections) continue;
       if (owner === null) {
         log.warning(`I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
         view.setOwner(slot, view.myself);
@@ -129,7 +129,7 @@ export class ForeignKeys {
    * those keys must not be deleted.
    */
   forgetEmptied(): void {
-    const { context, slotIndex, server } = this.parts;
+    const { context, slotIndex, server } = this.dependencies;
     const { view, store } = context;
     if (view.myself.isMaster || server.persistenceStatus.loading !== null) return;
     for (const slot of view.givenAway) {
@@ -148,17 +148,17 @@ export class ForeignKeys {
   unmark({ name }: ImportMark): void {
     this.marks.remove(name);
     this.record('taken', name);
-    this.parts.records.send();
+    this.dependencies.records.send();
   }
 
   /** Writes a record for the replicas and the AOF. */
-  record(kind: RecordKind, name: string, rest = ''): void {
-    this.parts.records.write(rest === '' ? `${kind} ${name}` : `${kind} ${name} ${rest}`);
+  record(kind: RecordKind, name: string, details = ''): void {
+    this.dependencies.records.write(details === '' ? `${kind} ${name}` : `${kind} ${name} ${details}`);
   }
 
   /** Deletes the keys of a mark, except for slots that are this node's. They stay hidden until then. */
   drop(mark: ImportMark): void {
-    const { context, server } = this.parts;
+    const { context, server } = this.dependencies;
     const { view } = context;
     // A successor must not claim slots whose keys are partly deleted.
     if (mark.epoch !== null) this.record('taking', mark.name, 'none');
@@ -173,7 +173,7 @@ export class ForeignKeys {
 
   /** Removes the marks whose keys are gone. */
   finishDropped(): void {
-    const { server } = this.parts;
+    const { server } = this.dependencies;
     if (this.dropping.size === 0) return;
     for (const name of [...this.dropping]) {
       // After a change of role the marks belong to the new master.
@@ -187,7 +187,7 @@ export class ForeignKeys {
   }
 
   private hasKeysToDelete(name: string): boolean {
-    const { slotDeletion } = this.parts.server;
+    const { slotDeletion } = this.dependencies.server;
     for (const slot of this.marks.find(name)?.slots ?? []) if (slotDeletion.isPending(slot)) return true;
     return false;
   }

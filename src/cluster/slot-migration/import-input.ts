@@ -20,7 +20,7 @@ export class ImportInput implements ConnectionHandler {
   }
 
   /** Writes a reply to the source. The other commands get none. */
-  answer(write: (reply: OutputBuffer) => void): void {
+  respond(write: (reply: OutputBuffer) => void): void {
     const { client } = this;
     const { reply } = client;
     reply.isMuted = client.closed;
@@ -34,7 +34,7 @@ export class ImportInput implements ConnectionHandler {
   }
 
   onData(chunk: Buffer): void {
-    this.seeingExpired(() => this.client.onData(chunk));
+    this.withExpiredKeysVisible(() => this.client.onData(chunk));
     this.client.readAgainNextTurn();
   }
 
@@ -53,11 +53,11 @@ export class ImportInput implements ConnectionHandler {
   private readonly resume = (): void => {
     const { client } = this;
     client.onResume = null;
-    this.seeingExpired(() => client.resume());
+    this.withExpiredKeysVisible(() => client.resume());
     client.onResume = this.resume;
   };
 
-  private seeingExpired(execute: () => void): void {
+  private withExpiredKeysVisible(execute: () => void): void {
     const { keyspace } = this.client.server;
     const { expiryMode } = keyspace;
     keyspace.expiryMode = 'see';

@@ -1,6 +1,6 @@
 /** A connection to another master, for the commands that move slots to it and for their keys. */
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { credentialsOf } from '../../engine/key-transfer/own-credentials.js';
+import { credentialsOf } from '../../engine/key-transfer/peer-credentials.js';
 import { TargetLink, type LinkUser } from '../../engine/key-transfer/target-link.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import type { Server } from '../../engine/server/server.js';
@@ -18,13 +18,13 @@ export interface ImportLinkOwner {
 }
 
 /** Gets the reply to a command that the node did not refuse. */
-type Answer = (reply: Reply) => void;
+type ReplyCallback = (reply: Reply) => void;
 
 export class ImportLink implements LinkUser {
   /** When the node was last heard of, by the server's steady clock. */
-  heardMs: number;
+  lastContactMs: number;
   private readonly link: TargetLink;
-  private readonly answers: Answer[] = [];
+  private readonly pendingReplies: ReplyCallback[] = [];
   private isClosed = false;
 
   constructor(
@@ -32,7 +32,7 @@ export class ImportLink implements LinkUser {
     node: KnownNode,
     private readonly owner: ImportLinkOwner,
   ) {
-    this.heardMs = server.steadyClock.nowMs();
+    this.lastContactMs = server.steadyClock.nowMs();
     this.link = new TargetLink(server.tls.clusterNetwork, node.host, node.port);
     this.link.begin(this, credentialsOf(server), 0);
   }
@@ -42,13 +42,13 @@ export class ImportLink implements LinkUser {
   }
 
   /** Sends a step of CLUSTER IMPORTSLOTS. */
-  ask(args: readonly string[], answer: Answer): void {
-    this.send(['CLUSTER', 'IMPORTSLOTS', ...args], answer);
+  sendStep(args: readonly string[], onReply: ReplyCallback): void {
+    this.send(['CLUSTER', 'IMPORTSLOTS', ...args], onReply);
   }
 
-  /** @param answer is not called if the node refuses the command */
-  send(command: readonly string[], answer: Answer): void {
-    this.answers.push(answer);
+  /** @param onReply is not called if the node refuses the command */
+  send(command: readonly string[], onReply: ReplyCallback): void {
+    this.pendingReplies.push(onReply);
     this.link.write(encodeCommand(command));
   }
 
@@ -64,7 +64,7 @@ export class ImportLink implements LinkUser {
   }
 
   onConnected(): void {
-    this.heardMs = this.server.steadyClock.nowMs();
+    this.lastContactMs = this.server.steadyClock.nowMs();
   }
 
   onReady(): void {
@@ -80,13 +80,13 @@ export class ImportLink implements LinkUser {
   }
 
   onReplies(replies: readonly Reply[]): void {
-    this.heardMs = this.server.steadyClock.nowMs();
+    this.lastContactMs = this.server.steadyClock.nowMs();
     this.inTurn(() => {
       for (const reply of replies) {
         if (this.isClosed) return;
-        const answer = this.answers.shift();
+        const onReply = this.pendingReplies.shift();
         if (reply instanceof ReplyError) this.owner.onRefused(reply.message);
-        else answer?.(reply);
+        else onReply?.(reply);
       }
     });
   }

@@ -2,13 +2,13 @@
  * Marks the slots of which this node has keys without owning them: partial imports, and the remains of slots that were moved away. Their
  * keys are hidden from clients, and deleted unless this node acquires the slots.
  *
- * A master records each change (move-records.ts), so that a promoted replica, or the node itself after a restart, knows which keys to
+ * A master records each change (slot-move-records.ts), so that a promoted replica, or the node itself after a restart, knows which keys to
  * delete.
  */
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
 import { HiddenSlots } from '../../data/keyspace/hidden-slots.js';
-import type { RecordedState } from '../move-records.js';
+import type { RecordedState } from '../slot-move-records.js';
 import type { SlotSet } from '../view/slots.js';
 import { formatRanges, parseRanges } from '../view/slot-ranges.js';
 
@@ -42,7 +42,7 @@ export class ImportMarks implements RecordedState {
   constructor(
     private readonly keyspace: Keyspace,
     /** Called when this replica's master has acquired slots. */
-    private readonly onTaken: (mark: ImportMark, epoch: Epoch) => void,
+    private readonly onAcquired: (mark: ImportMark, epoch: Epoch) => void,
   ) {}
 
   get all(): readonly ImportMark[] {
@@ -86,7 +86,7 @@ export class ImportMarks implements RecordedState {
       mark.epoch = parseEpoch(rest[0] ?? '');
     } else if (kind === 'taken' && mark !== undefined) {
       // Only live records count, because the AOF can date from a time when this node was in another shard.
-      if (isLive && mark.epoch !== null) this.onTaken(mark, mark.epoch);
+      if (isLive && mark.epoch !== null) this.onAcquired(mark, mark.epoch);
       this.remove(name);
     } else if (kind === 'dropped') {
       this.remove(name);

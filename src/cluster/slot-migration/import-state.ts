@@ -12,10 +12,10 @@ export type ImportState =
   | 'failed';
 
 /** How long the target may take the slots after it has reported that it has everything. */
-export const LONGEST_GRANT_MS = 1000;
+export const MAX_GRANT_MS = 1000;
 
 export function grantLimitMs(nodeTimeoutMs: number): number {
-  return Math.min(LONGEST_GRANT_MS, nodeTimeoutMs / 2);
+  return Math.min(MAX_GRANT_MS, nodeTimeoutMs / 2);
 }
 
 /** This node's knowledge when the source grants the slots, and again just before it takes them. */
@@ -29,13 +29,13 @@ export interface GrantFacts {
   /** The source still is the owner of all slots, and has not failed. */
   readonly isSourceOwner: boolean;
   /** Why this node's keys differ from the source's; null if they match. */
-  readonly problem: string | null;
+  readonly error: string | null;
 }
 
 /** Why this node may not take the slots; null: it may. */
-export function refusalToTake(facts: GrantFacts): string | null {
+export function acquisitionBlocker(facts: GrantFacts): string | null {
   if (!facts.isMaster) return 'the target is not a master any more';
-  if (facts.problem !== null) return facts.problem;
+  if (facts.error !== null) return facts.error;
   if (!facts.isServing) return 'the target does not serve, because the cluster is down';
   if (!facts.isSourceOwner) return 'the source is not the owner of all slots any more';
   if (facts.state !== 'failover-requested' && facts.state !== 'failover-granted')

@@ -84,8 +84,8 @@ export class LargeKey {
     const { batch, key, expireAtMs } = this;
     // The target may have an older value.
     batch.add(['UNLINK', key]);
-    for (const words of piecesOf(key, this.frozen)) {
-      batch.add(words);
+    for (const args of piecesOf(key, this.frozen)) {
+      batch.add(args);
       yield 0;
     }
     if (expireAtMs !== 0) batch.add(['PEXPIREAT', key, String(expireAtMs)]);

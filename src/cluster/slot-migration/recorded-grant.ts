@@ -6,12 +6,12 @@
  * ones, but serve them only after the target has said that it does not have them.
  */
 import { toNodeId } from '../../failover/identity.js';
-import type { RecordedState } from '../move-records.js';
+import type { RecordedState } from '../slot-move-records.js';
 import type { KnownNode } from '../view/node.js';
 import { parseRanges } from '../view/slot-ranges.js';
 import { SlotSet } from '../view/slots.js';
-import type { MigrationParts } from './migration-parts.js';
-import { OutcomeSearch, type OutcomeListener } from './outcome-search.js';
+import type { MigrationDependencies } from './migration-types.js';
+import { GrantResolver, type OutcomeListener } from './grant-resolver.js';
 
 export interface Grant {
   readonly name: string;
@@ -22,14 +22,14 @@ export interface Grant {
 export class RecordedGrant implements RecordedState, OutcomeListener {
   private grant: Grant | null = null;
   /** The slots and the resolver of an inherited grant; otherwise null. */
-  private inherited: { readonly slots: SlotSet; readonly search: OutcomeSearch } | null = null;
+  private inherited: { readonly slots: SlotSet; readonly search: GrantResolver } | null = null;
 
   /** @param onLeft the target has taken the slots of an inherited grant */
   constructor(
-    private readonly parts: MigrationParts,
+    private readonly dependencies: MigrationDependencies,
     private readonly onLeft: (grant: Grant, slots: SlotSet) => void,
   ) {
-    parts.records.add(this);
+    dependencies.records.add(this);
   }
 
   get slots(): SlotSet {
@@ -59,38 +59,38 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
   /** Records the grant before this master sends it. */
   begin({ name, targetId, ranges }: Grant): void {
     this.grant = { name, targetId, ranges };
-    for (const record of this.records) this.parts.records.write(record);
-    this.parts.records.send();
+    for (const record of this.records) this.dependencies.records.write(record);
+    this.dependencies.records.send();
   }
 
   /** Records the end of the grant, once this master knows who owns the slots. */
   settle(): void {
-    const { grant, parts } = this;
+    const { grant, dependencies } = this;
     if (grant === null) return;
     this.clear();
-    parts.records.write(`settled ${grant.name}`);
-    parts.records.send();
+    dependencies.records.write(`settled ${grant.name}`);
+    dependencies.records.send();
   }
 
   /** Resumes an open grant when this node becomes a master with the dataset of another process. */
   inherit(): void {
-    const { grant, parts } = this;
-    const { view, log } = parts.context;
+    const { grant, dependencies } = this;
+    const { view, log } = dependencies.context;
     if (grant === null) return;
     const slots = this.slots.intersection(view.myself.slots);
     const target = view.find(toNodeId(grant.targetId));
-    if ((target === undefined && !view.electsInShard) || slots.size === 0) return this.settle();
+    if ((target === undefined && !view.usesShardElections) || slots.size === 0) return this.settle();
     log.warning(`Slots ${grant.ranges} were granted to ${grant.targetId}. Asking whether it has them.`);
     view.slotsInDoubt = slots;
-    this.inherited = { slots, search: new OutcomeSearch(parts, grant, target, this) };
-    this.inherited.search.hurry();
+    this.inherited = { slots, search: new GrantResolver(dependencies, grant, target, this) };
+    this.inherited.search.skipTimeLimit();
   }
 
   /** Called ten times a second. */
   tick(): void {
     const { inherited } = this;
     if (inherited === null) return;
-    if (inherited.slots.intersection(this.parts.context.view.myself.slots).size === 0) this.settle();
+    if (inherited.slots.intersection(this.dependencies.context.view.myself.slots).size === 0) this.settle();
     else inherited.search.tick();
   }
 
@@ -99,20 +99,20 @@ export class RecordedGrant implements RecordedState, OutcomeListener {
     if (this.inherited === null) return;
     this.inherited.search.close();
     this.inherited = null;
-    this.parts.context.view.slotsInDoubt = null;
+    this.dependencies.context.view.slotsInDoubt = null;
   }
 
   onTaken(owner: KnownNode): void {
     const { inherited, grant } = this;
     if (inherited === null || grant === null) return;
-    this.parts.ownership.giveUp(inherited.slots, owner);
+    this.dependencies.ownership.concede(inherited.slots, owner);
     this.onLeft(grant, inherited.slots);
-    this.parts.scheduler.wake();
+    this.dependencies.scheduler.wake();
     this.settle();
   }
 
   onNotTaken(reason: string): void {
-    this.parts.context.log.notice(`The granted slots stay with this node: ${reason}.`);
+    this.dependencies.context.log.notice(`The granted slots stay with this node: ${reason}.`);
     this.settle();
   }
 }

@@ -2,9 +2,9 @@
  * The source's side of one atomic slot migration. It makes no decisions: it turns what happens into events for export-state.ts, and
  * performs the resulting actions.
  */
-import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import { parseEpoch, type Epoch } from '../../failover/epoch.js';
-import { greatestEpoch } from '../rules/slot-claims.js';
+import { maxEpoch } from '../rules/slot-claims.js';
 import type { KnownNode } from '../view/node.js';
 import type { SlotSet } from '../view/slots.js';
 import {
@@ -16,22 +16,22 @@ import {
   type ExportState,
 } from './export-state.js';
 import { ImportLink, type ImportLinkOwner } from './import-link.js';
-import type { MigrationEntry, MigrationParts } from './migration-parts.js';
-import { Pace, QUESTIONS_UNDER_WAY } from './pace.js';
-import { OutcomeSearch, type OutcomeListener } from './outcome-search.js';
+import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
+import { SnapshotPacer, MAX_PENDING_PROGRESS_CHECKS } from './snapshot-pacer.js';
+import { GrantResolver, type OutcomeListener } from './grant-resolver.js';
 import { formatProgress } from './progress-text.js';
 import type { RecordedGrant } from './recorded-grant.js';
 import { SlotStream } from './slot-stream.js';
 import { WritePause } from './write-pause.js';
 
 /** The migration fails when the target is so slow that this many bytes are waiting for it. */
-const LARGEST_BACKLOG_BYTES = 256 * 1024 * 1024;
+const MAX_BACKLOG_BYTES = 256 * 1024 * 1024;
 /** Writes are paused once at most this much was sent during a progress check. The threshold doubles with each check. */
-const CLOSE_BEHIND_BYTES = 64 * 1024;
+const INITIAL_PAUSE_LAG_BYTES = 64 * 1024;
 /** How long writes may stay paused for the target. After that they resume, and the pause is attempted again. */
-const LONGEST_PAUSE_MS = 1000;
+const MAX_PAUSE_MS = 1000;
 const MAX_PAUSES = 5;
-const QUESTION_INTERVAL_MS = 1000;
+const PROGRESS_CHECK_INTERVAL_MS = 1000;
 
 export class SlotExport implements ImportLinkOwner, OutcomeListener {
   state: ExportState = 'connecting';
@@ -39,36 +39,36 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private stream: SlotStream | null = null;
   private isScheduled = false;
   /** The longest argument that the target accepts from this node. */
-  private targetLimitBytes = LONGEST_STRING_BYTES;
-  private readonly pace: Pace;
-  private askedMs = 0;
-  private openQuestions = 0;
+  private targetLimitBytes = MAX_STRING_BYTES;
+  private readonly pace: SnapshotPacer;
+  private progressRequestedAtMs = 0;
+  private pendingProgressChecks = 0;
   private epoch: Epoch | null = null;
-  private readonly ownShardId: string;
-  private closeBehindBytes = CLOSE_BEHIND_BYTES;
+  private readonly localShardId: string;
+  private pauseLagBytes = INITIAL_PAUSE_LAG_BYTES;
   private readonly pause: WritePause;
   private pauses = 0;
-  private search: OutcomeSearch | null = null;
-  private cancelTake: (() => void) | null = null;
+  private search: GrantResolver | null = null;
+  private cancelGrant: (() => void) | null = null;
 
   constructor(
-    private readonly parts: MigrationParts,
+    private readonly dependencies: MigrationDependencies,
     private readonly recordedGrant: RecordedGrant,
     readonly entry: MigrationEntry,
     readonly slots: SlotSet,
     private readonly target: KnownNode,
     private readonly onOver: (job: SlotExport) => void,
   ) {
-    this.ownShardId = parts.context.view.myself.shardId;
-    this.pause = new WritePause(parts.server);
-    this.pace = new Pace(parts.server);
+    this.localShardId = dependencies.context.view.myself.shardId;
+    this.pause = new WritePause(dependencies.server);
+    this.pace = new SnapshotPacer(dependencies.server);
   }
 
   begin(): void {
-    const { server, context } = this.parts;
+    const { server, context } = this.dependencies;
     const { target, entry } = this;
     this.changed();
-    this.askedMs = context.nowMs;
+    this.progressRequestedAtMs = context.nowMs;
     context.log.notice(`Moving slots ${entry.ranges} to ${target.id}.`);
     this.link = new ImportLink(server, target, this);
   }
@@ -94,12 +94,12 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   /** Notices that granted slots have another owner. Called at the end of each turn. */
   check(): void {
     if (!this.isGranted) return;
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     const { myself } = view;
     if (this.slots.isSubsetOf(myself.slots)) return;
     // A replica that has replaced this master inherits the grant.
     const owner = view.ownerOf(this.slots.difference(myself.slots).first!);
-    if (owner?.shardId !== this.ownShardId) this.handle('taken');
+    if (owner?.shardId !== this.localShardId) this.handle('taken');
   }
 
   /** Called ten times a second. */
@@ -110,25 +110,25 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
       return;
     }
     if (isOver(this.state) || this.endIfImpossible()) return;
-    const { nowMs, values } = this.parts.context;
+    const { nowMs, values } = this.dependencies.context;
     const { stream, entry, link } = this;
-    const heardMs = link?.heardMs ?? 0;
-    entry.heardMs = heardMs;
+    const lastContactMs = link?.lastContactMs ?? 0;
+    entry.lastContactMs = lastContactMs;
     if (stream !== null) entry.message = formatProgress({ slots: stream.slotsSent, keys: stream.keysSent });
     if (this.state === 'waiting-to-pause') this.tryToPause();
-    if (this.state === 'failover-paused' && this.pause.elapsedMs > LONGEST_PAUSE_MS) this.endLongPause();
-    if (nowMs - Math.max(heardMs, this.askedMs) > values['repl-timeout'] * 1000)
+    if (this.state === 'failover-paused' && this.pause.elapsedMs > MAX_PAUSE_MS) this.endLongPause();
+    if (nowMs - Math.max(lastContactMs, this.progressRequestedAtMs) > values['repl-timeout'] * 1000)
       this.fail('the target made no progress in time');
-    else if (nowMs - this.askedMs > QUESTION_INTERVAL_MS) this.askProgress();
+    else if (nowMs - this.progressRequestedAtMs > PROGRESS_CHECK_INTERVAL_MS) this.requestProgress();
   }
 
   onReady(): void {
     const { name, ranges } = this.entry;
-    const { myself } = this.parts.context.view;
-    this.link?.ask(['LIMIT'], (reply) => {
+    const { myself } = this.dependencies.context.view;
+    this.link?.sendStep(['LIMIT'], (reply) => {
       if (typeof reply === 'number') this.targetLimitBytes = reply;
     });
-    this.link?.ask(['BEGIN', name, myself.id, ...ranges.split(' ')], () => this.handle('accepted'));
+    this.link?.sendStep(['BEGIN', name, myself.id, ...ranges.split(' ')], () => this.handle('accepted'));
   }
 
   onRefused(text: string): void {
@@ -148,8 +148,8 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** The target has the slots. Its claim may still be on the way over the bus. */
   onTaken(owner: KnownNode, epoch: Epoch): void {
-    const { context, ownership, scheduler } = this.parts;
-    if (context.view.electsInShard) ownership.giveUp(this.slots, owner);
+    const { context, ownership, scheduler } = this.dependencies;
+    if (context.view.usesShardElections) ownership.concede(this.slots, owner);
     const slots = owner.slots.copy();
     slots.addAll(this.slots);
     ownership.handleUpdate({ type: 'update', owner: owner.id, configEpoch: epoch, slots: slots.bitmap });
@@ -160,10 +160,10 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   /** Keeps the slots, and raises the epoch above the granted one, so that no later claim of the target can win. */
   onNotTaken(reason: string): void {
     // The new epoch could also outbid a replica that is replacing this master, so only a leader proceeds. The queries continue meanwhile.
-    if (!this.parts.replication.group.isLeading) return;
+    if (!this.dependencies.replication.group.isLeading) return;
     this.handle('not-taken', reason);
-    this.parts.ownership.raiseEpoch();
-    this.parts.scheduler.wake();
+    this.dependencies.ownership.raiseEpoch();
+    this.dependencies.scheduler.wake();
   }
 
   private handle(event: ExportEvent, message = ''): void {
@@ -175,15 +175,15 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     }
     this.state = step.state;
     this.changed();
-    this.do(step.action);
+    this.perform(step.action);
   }
 
   private fail(reason: string): void {
     this.handle('failure', reason);
   }
 
-  private do(action: Exclude<ExportAction, 'end'>): void {
-    const { server, slotIndex, context } = this.parts;
+  private perform(action: Exclude<ExportAction, 'end'>): void {
+    const { server, slotIndex, context } = this.dependencies;
     switch (action) {
       case 'send-snapshot': {
         const write = (bytes: Buffer): boolean => this.link?.write(bytes) === true;
@@ -193,7 +193,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
         return;
       }
       case 'ask-progress':
-        this.askProgress();
+        this.requestProgress();
         return;
       case 'wait-for-pausable':
         this.tryToPause();
@@ -203,10 +203,10 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
         return;
       case 'resume':
         this.pause.end();
-        this.askProgress();
+        this.requestProgress();
         return;
       case 'ask-outcome':
-        this.search?.hurry();
+        this.search?.skipTimeLimit();
         context.log.warning(
           'The connection broke after slots were granted. Asking whether the target has them.',
         );
@@ -220,68 +220,70 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
   private schedule(): void {
     if (this.isScheduled || isOver(this.state)) return;
     this.isScheduled = true;
-    this.parts.server.platform.timers.endOfTurn(this.pump);
+    this.dependencies.server.platform.timers.endOfTurn(this.pump);
   }
 
   private readonly pump = (): void => {
     this.isScheduled = false;
-    const { stream, link, parts } = this;
+    const { stream, link, dependencies } = this;
     if (stream === null || link === null || isOver(this.state)) return;
-    if (parts.server.suspension.isActive) {
+    if (dependencies.server.suspension.isActive) {
       // A slow script is changing values and propagates its writes only at its end, so the target would get them twice.
       this.isScheduled = true;
-      parts.server.suspension.afterwards(() => parts.server.platform.timers.endOfTurn(this.pump));
+      dependencies.server.suspension.afterwards(() =>
+        dependencies.server.platform.timers.endOfTurn(this.pump),
+      );
       return;
     }
-    parts.server.beginTurn();
-    if (link.unwrittenBytes > LARGEST_BACKLOG_BYTES) {
+    dependencies.server.beginTurn();
+    if (link.unwrittenBytes > MAX_BACKLOG_BYTES) {
       this.fail('the target is too slow for the writes of the clients');
-    } else if (this.state === 'snapshotting' && link.unwrittenBytes === 0 && this.mayAsk) {
-      this.sendPart(stream);
+    } else if (this.state === 'snapshotting' && link.unwrittenBytes === 0 && this.mayRequestProgress) {
+      this.sendBatch(stream);
     } else {
       stream.flush();
     }
-    parts.server.scheduleTurnEnd();
+    dependencies.server.scheduleTurnEnd();
   };
 
-  private sendPart(stream: SlotStream): void {
+  private sendBatch(stream: SlotStream): void {
     for (let slices = this.pace.nextSlices(); slices > 0; slices--) {
       if (stream.slice()) continue;
       this.handle('snapshot-sent');
       return;
     }
-    if (stream.isWhole && this.pace.mustAsk()) this.askProgress();
-    if (this.mayAsk) this.schedule();
+    if (stream.isAtCommandBoundary && this.pace.shouldCheckProgress()) this.requestProgress();
+    if (this.mayRequestProgress) this.schedule();
   }
 
-  private get mayAsk(): boolean {
-    return this.openQuestions < (this.state === 'snapshotting' ? QUESTIONS_UNDER_WAY : 1);
+  private get mayRequestProgress(): boolean {
+    return this.pendingProgressChecks < (this.state === 'snapshotting' ? MAX_PENDING_PROGRESS_CHECKS : 1);
   }
 
   /** Asks the target for its progress, and pauses writes once it has nearly caught up. */
-  private askProgress(): void {
+  private requestProgress(): void {
     const { stream } = this;
-    if (stream === null || !this.mayAsk || !stream.isWhole) return;
+    if (stream === null || !this.mayRequestProgress || !stream.isAtCommandBoundary) return;
     stream.flush();
     const sentBytes = stream.totalBytes;
-    this.openQuestions++;
-    this.askedMs = this.parts.context.nowMs;
-    this.link?.ask(['CONFIRM', String(sentBytes)], () => {
-      this.openQuestions--;
+    this.pendingProgressChecks++;
+    this.progressRequestedAtMs = this.dependencies.context.nowMs;
+    this.link?.sendStep(['CONFIRM', String(sentBytes)], () => {
+      this.pendingProgressChecks--;
       if (this.state === 'snapshotting') this.schedule();
       if (this.state !== 'replicating') return;
-      if (stream.totalBytes - sentBytes <= this.closeBehindBytes) {
+      if (stream.totalBytes - sentBytes <= this.pauseLagBytes) {
         this.handle('close-behind');
         return;
       }
-      this.closeBehindBytes *= 2;
-      this.askProgress();
+      this.pauseLagBytes *= 2;
+      this.requestProgress();
     });
   }
 
   /** Pauses writes once other pauses, scripts and failovers have ended, so that nothing changes the dataset afterwards. */
   private tryToPause(): void {
-    const { pause, suspension, dispatcher } = this.parts.server;
+    const { pause, suspension, dispatcher } = this.dependencies.server;
     if (pause.isActive || suspension.isActive || dispatcher.isExecuting) return;
     this.handle('pausable');
   }
@@ -290,7 +292,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     const number = ++this.pauses;
     this.pause.begin();
     this.stream?.flush();
-    this.link?.ask(['PREPARE'], (reply) => {
+    this.link?.sendStep(['PREPARE'], (reply) => {
       const epoch = parseEpoch(String(reply));
       if (this.state !== 'failover-paused' || number !== this.pauses) return;
       if (epoch === null) this.fail('the target sent an invalid epoch');
@@ -305,30 +307,30 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** @param known the greatest epoch that the target knows */
   private grant(known: Epoch): void {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     if (this.endIfImpossible()) return;
     view.ledger.observe(known);
-    view.ledger.observe(greatestEpoch(view));
+    view.ledger.observe(maxEpoch(view));
     const epoch = epochToGrant(view.currentEpoch, view.myself.id, this.target.id);
     if (epoch === null) return this.fail('no configuration epoch is left');
     view.ledger.observe(epoch);
     this.epoch = epoch;
-    this.search = new OutcomeSearch(this.parts, this.entry, this.target, this);
+    this.search = new GrantResolver(this.dependencies, this.entry, this.target, this);
     this.handle('prepared');
-    this.pause.extendToReads(LONGEST_PAUSE_MS, () => {
+    this.pause.extendToReads(MAX_PAUSE_MS, () => {
       // Resume the clients of other slots. The granted slots are not served until their owner is known.
       view.slotsInDoubt = this.slots;
       this.pause.end();
     });
     this.recordedGrant.begin(this.entry);
-    this.cancelTake = this.parts.confirmation.after(() =>
-      this.link?.ask(['TAKE', String(epoch)], () => this.onTaken(this.target, epoch)),
+    this.cancelGrant = this.dependencies.confirmation.after(() =>
+      this.link?.sendStep(['TAKE', String(epoch)], () => this.onTaken(this.target, epoch)),
     );
   }
 
   /** @param isSettled false if it is not known who has the granted slots */
   private finish(state: ExportState, message: string, isSettled: boolean): void {
-    const { view, log } = this.parts.context;
+    const { view, log } = this.dependencies.context;
     const { entry, stream, slots, pause } = this;
     this.state = state;
     entry.message = message;
@@ -337,7 +339,7 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
     this.link?.close();
     this.link = null;
     this.search?.close();
-    this.cancelTake?.();
+    this.cancelGrant?.();
     if (isSettled && this.epoch !== null && view.myself.isMaster) this.recordedGrant.settle();
     if (view.slotsInDoubt === slots) view.slotsInDoubt = null;
     pause.end();
@@ -355,13 +357,13 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   /** Ends the migration if it cannot go on. Returns whether it did. */
   private endIfImpossible(): boolean {
-    const problem = this.problem();
-    if (problem !== null) this.fail(problem);
-    return problem !== null;
+    const blocker = this.blocker();
+    if (blocker !== null) this.fail(blocker);
+    return blocker !== null;
   }
 
-  private problem(): string | null {
-    const { context, manualFailover } = this.parts;
+  private blocker(): string | null {
+    const { context, manualFailover } = this.dependencies;
     const { view } = context;
     const { target, stream } = this;
     if (!view.myself.isMaster) return 'this node is not a master any more';
@@ -379,6 +381,6 @@ export class SlotExport implements ImportLinkOwner, OutcomeListener {
 
   private changed(): void {
     this.entry.state = this.state;
-    this.entry.changedMs = this.parts.context.nowMs;
+    this.entry.changedMs = this.dependencies.context.nowMs;
   }
 }

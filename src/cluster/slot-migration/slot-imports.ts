@@ -11,8 +11,8 @@ import type { Slot, SlotSet } from '../view/slots.js';
 import { ForeignKeys } from './foreign-keys.js';
 import { ImportInput } from './import-input.js';
 import type { ImportMark } from './import-marks.js';
-import { grantLimitMs, refusalToTake, type ImportState } from './import-state.js';
-import type { MigrationEntry, MigrationParts } from './migration-parts.js';
+import { grantLimitMs, acquisitionBlocker, type ImportState } from './import-state.js';
+import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
 import { formatRanges } from '../view/slot-ranges.js';
 
 /** One migration to this node. */
@@ -31,7 +31,7 @@ interface SlotImport {
   /** The replicas should have the stream up to here before this node takes the slots. */
   offset: number;
   /** Set once this node has exceeded `maxmemory` during the import. */
-  shortage: string | null;
+  memoryError: string | null;
 }
 
 export class SlotImports {
@@ -40,16 +40,16 @@ export class SlotImports {
 
   /** @param addEntry gets the entry of each migration for CLUSTER GETSLOTMIGRATIONS */
   constructor(
-    private readonly parts: MigrationParts,
+    private readonly dependencies: MigrationDependencies,
     private readonly addEntry: (entry: MigrationEntry) => void,
     /** The epoch with which this node has granted slots that it still claims; null without such slots. */
     private readonly grantedEpoch: () => Epoch | null,
   ) {
-    this.foreignKeys = new ForeignKeys(parts);
-    parts.server.memory.reclaimFromMoves = () =>
-      this.forbidsEviction && (this.noteShortage() || this.mayBufferMovedKey);
-    parts.server.clientCloseListeners.push((client) => {
-      const closed = client.isImportingSlots ? this.of(client) : undefined;
+    this.foreignKeys = new ForeignKeys(dependencies);
+    dependencies.server.memory.reclaimFromMoves = () =>
+      this.forbidsEviction && (this.recordMemoryShortage() || this.mayBufferMovedKey);
+    dependencies.server.clientCloseListeners.push((client) => {
+      const closed = client.isImportingSlots ? this.importOf(client) : undefined;
       if (closed !== undefined) this.abort(closed, 'the connection to the source was lost');
     });
   }
@@ -61,7 +61,7 @@ export class SlotImports {
 
   /** Why these slots cannot be imported; null: they can. Completes the deletion of former keys. */
   refusalToBegin(sourceId: string, slots: SlotSet): string | null {
-    const { server, context, replication, slotIndex } = this.parts;
+    const { server, context, replication, slotIndex } = this.dependencies;
     const { group } = replication;
     const { view } = context;
     const source = view.find(toNodeId(sourceId));
@@ -81,7 +81,7 @@ export class SlotImports {
 
   /** Begins an import that {@link refusalToBegin} allows. */
   begin(client: Client, name: string, sourceId: string, slots: SlotSet): void {
-    const { server, context } = this.parts;
+    const { server, context } = this.dependencies;
     const { view, log, nowMs } = context;
     const entry: MigrationEntry = {
       name,
@@ -91,7 +91,7 @@ export class SlotImports {
       targetId: view.myself.id,
       createdMs: nowMs,
       changedMs: nowMs,
-      heardMs: nowMs,
+      lastContactMs: nowMs,
       state: 'receiving-snapshot',
       message: '',
     };
@@ -107,38 +107,38 @@ export class SlotImports {
       isConfirmed: false,
       preparedMs: 0,
       offset: 0,
-      shortage: null,
+      memoryError: null,
     });
     log.notice(`Receiving slots ${entry.ranges} from ${sourceId}.`);
   }
 
   /** Handles the source's progress check. The reply proves that all earlier commands have been executed. */
   confirm(client: Client, number: number): void {
-    const found = this.of(client);
+    const found = this.importOf(client);
     if (found === undefined) return;
-    found.entry.heardMs = this.parts.context.nowMs;
-    const problem = this.problemOf(found);
-    if (problem === null) found.input.answer((reply) => reply.integer(number));
-    else this.refuse(found, problem);
+    found.entry.lastContactMs = this.dependencies.context.nowMs;
+    const error = this.errorOf(found);
+    if (error === null) found.input.respond((reply) => reply.integer(number));
+    else this.refuse(found, error);
   }
 
   /** The source has paused writes and sent everything. The reply is the greatest epoch that this node knows. */
   prepare(client: Client): void {
-    const found = this.of(client);
+    const found = this.importOf(client);
     if (found === undefined) return;
-    const { context } = this.parts;
+    const { context } = this.dependencies;
     this.change(found, 'failover-requested');
     found.preparedMs = context.nowMs;
     const refusal = this.refusalFor(found);
-    if (refusal === null) found.input.answer((reply) => reply.bulk(String(context.view.currentEpoch)));
+    if (refusal === null) found.input.respond((reply) => reply.bulk(String(context.view.currentEpoch)));
     else this.refuse(found, refusal);
   }
 
   /** The source grants the slots. This node takes them when its replicas know that. */
-  take(client: Client, epoch: Epoch): void {
-    const found = this.of(client);
+  acceptGrant(client: Client, epoch: Epoch): void {
+    const found = this.importOf(client);
     if (found === undefined) return;
-    const { server, replication } = this.parts;
+    const { server, replication } = this.dependencies;
     const refusal = this.refusalFor(found);
     if (refusal !== null) {
       this.refuse(found, refusal);
@@ -150,7 +150,7 @@ export class SlotImports {
     server.propagation.endUnit(true);
     found.offset = replication.history.offset;
     replication.turnEnd.requestAcks();
-    this.parts.confirmation.after(() => (found.isConfirmed = true));
+    this.dependencies.confirmation.after(() => (found.isConfirmed = true));
   }
 
   /**
@@ -161,7 +161,7 @@ export class SlotImports {
     if (this.imports.size === 0) return;
     // Several masters can grant their slots at the same time.
     for (const each of [...this.imports.values()]) {
-      if (each.shortage !== null) this.refuse(each, each.shortage);
+      if (each.memoryError !== null) this.refuse(each, each.memoryError);
       else if (each.state === 'failover-granted') this.checkGranted(each);
     }
   }
@@ -171,12 +171,12 @@ export class SlotImports {
    * Redis, so that a full cache can be resharded.
    */
   private get forbidsEviction(): boolean {
-    return this.parts.server.administration !== null;
+    return this.dependencies.server.administration !== null;
   }
 
   /** A key sent by MIGRATE occupies an input buffer before RESTORE can refuse it. */
   private get mayBufferMovedKey(): boolean {
-    const { server, context } = this.parts;
+    const { server, context } = this.dependencies;
     return context.view.importingFrom.size > 0 && server.memory.fitsWithoutClients;
   }
 
@@ -184,27 +184,27 @@ export class SlotImports {
    * Flags the running imports as out of memory, and returns whether there are any. They are aborted at the end of the turn, because one of
    * their commands may be about to run.
    */
-  private noteShortage(): boolean {
+  private recordMemoryShortage(): boolean {
     let isImporting = false;
     for (const each of this.imports.values()) {
       if (each.state === 'success') continue;
-      each.shortage ??= this.parts.server.memory.shortageForMove();
+      each.memoryError ??= this.dependencies.server.memory.shortageForMove();
       isImporting = true;
     }
     return isImporting;
   }
 
-  private checkGranted(taking: SlotImport): void {
-    const refusal = this.refusalFor(taking);
+  private checkGranted(slotImport: SlotImport): void {
+    const refusal = this.refusalFor(slotImport);
     if (refusal !== null) {
-      this.refuse(taking, refusal);
+      this.refuse(slotImport, refusal);
       return;
     }
-    if (this.areReplicasTold(taking) && !this.wouldTakeBack(taking)) this.claim(taking);
+    if (this.areReplicasNotified(slotImport) && !this.wouldTakeBack(slotImport)) this.claim(slotImport);
   }
 
-  private areReplicasTold({ offset, preparedMs, isConfirmed }: SlotImport): boolean {
-    const { context, confirmation, replication } = this.parts;
+  private areReplicasNotified({ offset, preparedMs, isConfirmed }: SlotImport): boolean {
+    const { context, confirmation, replication } = this.dependencies;
     if (confirmation.isNeeded) return isConfirmed && confirmation.hasReached(offset);
     const isMissing = replication.replicas.list.some(
       ({ isOnline, isLegacy, ackOffset }) => isOnline && !isLegacy && ackOffset < offset,
@@ -237,15 +237,15 @@ export class SlotImports {
    * them.
    */
   outcomeOf(name: string, slots: SlotSet): boolean {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     const found = this.imports.get(name);
     if (found !== undefined && found.state !== 'success')
       this.abort(found, 'the source has lost the connection');
-    if (this.parts.committedSlots.hasTaken(name)) return true;
-    if (view.electsInShard) return this.parts.disputes.heldAmong(slots).size > 0;
-    const { endedImports } = this.parts.ownership;
+    if (this.dependencies.committedSlots.hasAcquired(name)) return true;
+    if (view.usesShardElections) return this.dependencies.disputes.heldAmong(slots).size > 0;
+    const { completedImports } = this.dependencies.ownership;
     // The source's successor may have outbid this node.
-    return slots.difference(view.myself.slots).isSubsetOf(endedImports.among(slots));
+    return slots.difference(view.myself.slots).isSubsetOf(completedImports.claimedAmong(slots));
   }
 
   /** Ends all imports: this node has another role, or leaves the cluster. */
@@ -257,45 +257,45 @@ export class SlotImports {
     }
   }
 
-  private claim(taken: SlotImport): void {
-    const { server, context, messenger, scheduler, ownership, openSlots } = this.parts;
+  private claim(slotImport: SlotImport): void {
+    const { server, context, messenger, scheduler, ownership, openSlots } = this.dependencies;
     const { view, store, log, nowMs } = context;
-    const { mark, input, entry } = taken;
+    const { mark, input, entry } = slotImport;
     const { myself } = view;
     if (mark.epoch !== null && mark.epoch > myself.configEpoch) {
       view.ledger.observe(mark.epoch);
       myself.configEpoch = mark.epoch;
     }
     for (const [source, share] of view.byOwner(mark.slots))
-      if (source !== null) ownership.endedImports.add(share, source);
+      if (source !== null) ownership.completedImports.add(share, source);
     view.setOwnerOfAll(mark.slots, myself);
-    for (const slot of mark.slots) view.takenAtEpoch.set(slot, myself.configEpoch);
-    this.parts.committedSlots.noteTaken(mark.name, mark.owner);
+    for (const slot of mark.slots) view.acquiredAtEpoch.set(slot, myself.configEpoch);
+    this.dependencies.committedSlots.recordAcquired(mark.name, mark.owner);
     openSlots.record();
-    this.change(taken, 'success');
+    this.change(slotImport, 'success');
     this.foreignKeys.marks.reveal(mark);
-    store.saveBinding();
+    store.saveBeforeSending();
     messenger.broadcastPong();
     scheduler.wake();
     log.notice(`Took slots ${entry.ranges} after ${nowMs - entry.createdMs} ms.`);
-    store.whenBindingSaved(() => {
+    store.whenSafeToSend(() => {
       this.imports.delete(mark.name);
       server.beginTurn();
       if (server.role === 'master') this.foreignKeys.unmark(mark);
-      input.answer((reply) => reply.simple('OK'));
+      input.respond((reply) => reply.simple('OK'));
     });
   }
 
   private refuse(refused: SlotImport, reason: string): void {
     // A successor takes the slots unless the revocation is committed. This error makes the source ask for the outcome.
-    const isOpen = this.parts.context.view.electsInShard && refused.mark.epoch !== null;
-    refused.input.answer((reply) => reply.error(`${isOpen ? 'UNCONFIRMED' : 'ERR'} ${reason}`));
+    const isOpen = this.dependencies.context.view.usesShardElections && refused.mark.epoch !== null;
+    refused.input.respond((reply) => reply.error(`${isOpen ? 'UNCONFIRMED' : 'ERR'} ${reason}`));
     this.abort(refused, reason);
   }
 
   /** Ends an import without success, and deletes its keys. */
   private abort(aborted: SlotImport, reason: string): void {
-    const { server, context } = this.parts;
+    const { server, context } = this.dependencies;
     const { mark, entry, client, state } = aborted;
     if (state === 'success' || !this.imports.delete(mark.name)) return;
     entry.message = reason;
@@ -313,39 +313,39 @@ export class SlotImports {
   }
 
   /** Why the import cannot go on; null: it can. */
-  private problemOf({ client, errorsBefore, dataset, shortage }: SlotImport): string | null {
+  private errorOf({ client, errorsBefore, dataset, memoryError }: SlotImport): string | null {
     const { reply } = client;
-    const { memory } = this.parts.server;
-    if (shortage !== null || (this.forbidsEviction && !memory.isWithinLimit()))
-      return shortage ?? memory.shortageForMove();
+    const { memory } = this.dependencies.server;
+    if (memoryError !== null || (this.forbidsEviction && !memory.isWithinLimit()))
+      return memoryError ?? memory.shortageForMove();
     if (reply.errorCount !== errorsBefore) return `a command was refused: ${reply.lastError}`;
-    const isSame = this.parts.server.keyspace.databases[0].table === dataset;
+    const isSame = this.dependencies.server.keyspace.databases[0].table === dataset;
     return isSame ? null : 'the dataset was emptied or replaced';
   }
 
   private refusalFor(found: SlotImport): string | null {
-    const { server, context } = this.parts;
+    const { server, context } = this.dependencies;
     const { view, nowMs, nodeTimeoutMs } = context;
-    return refusalToTake({
+    return acquisitionBlocker({
       state: found.state,
       elapsedMs: nowMs - found.preparedMs,
       // With shard elections there is no time limit, because the source never takes its slots back without asking.
-      limitMs: view.electsInShard ? Infinity : grantLimitMs(nodeTimeoutMs),
+      limitMs: view.usesShardElections ? Infinity : grantLimitMs(nodeTimeoutMs),
       isMaster: view.myself.isMaster && server.role === 'master',
       isServing: view.isServing,
       isSourceOwner: this.isSourceOwner(found),
-      problem: this.problemOf(found),
+      error: this.errorOf(found),
     });
   }
 
   private isSourceOwner({ mark }: SlotImport): boolean {
-    const { view } = this.parts.context;
+    const { view } = this.dependencies.context;
     const source = view.find(toNodeId(mark.owner));
     if (source === undefined || source.health === 'failed') return false;
     return mark.slots.isSubsetOf(source.slots);
   }
 
-  private of(client: Client): SlotImport | undefined {
+  private importOf(client: Client): SlotImport | undefined {
     for (const each of this.imports.values()) if (each.client === client) return each;
     return undefined;
   }
@@ -353,6 +353,6 @@ export class SlotImports {
   private change(changed: SlotImport, state: ImportState): void {
     changed.state = state;
     changed.entry.state = state;
-    changed.entry.changedMs = this.parts.context.nowMs;
+    changed.entry.changedMs = this.dependencies.context.nowMs;
   }
 }

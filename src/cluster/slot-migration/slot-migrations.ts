@@ -7,7 +7,7 @@
 import type { Epoch } from '../../failover/epoch.js';
 import type { KnownNode } from '../view/node.js';
 import type { Slot, SlotSet } from '../view/slots.js';
-import type { MigrationEntry, MigrationParts } from './migration-parts.js';
+import type { MigrationEntry, MigrationDependencies } from './migration-types.js';
 import { RecordedGrant, type Grant } from './recorded-grant.js';
 import { SlotExport } from './slot-export.js';
 import { SlotImports } from './slot-imports.js';
@@ -27,12 +27,12 @@ export class SlotMigrations {
   private readonly exports: SlotExport[] = [];
   private entries: MigrationEntry[] = [];
 
-  constructor(private readonly parts: MigrationParts) {
-    const { server } = parts;
-    this.grant = new RecordedGrant(parts, (grant, slots) => this.dropLeft(grant, slots));
-    parts.disputes.grantedSlots = () => this.grant.slots;
+  constructor(private readonly dependencies: MigrationDependencies) {
+    const { server } = dependencies;
+    this.grant = new RecordedGrant(dependencies, (grant, slots) => this.dropMovedKeys(grant, slots));
+    dependencies.disputes.grantedSlots = () => this.grant.slots;
     this.imports = new SlotImports(
-      parts,
+      dependencies,
       (entry) => this.add(entry),
       () => this.grantedEpoch,
     );
@@ -57,24 +57,25 @@ export class SlotMigrations {
   }
 
   /** Why this node cannot start a migration now; null if it can. */
-  get problem(): string | null {
-    if (!this.parts.context.view.myself.isMaster) return 'ERR Please use MIGRATESLOTS only with masters.';
+  get blocker(): string | null {
+    if (!this.dependencies.context.view.myself.isMaster)
+      return 'ERR Please use MIGRATESLOTS only with masters.';
     return this.grant.isInherited ? 'TRYAGAIN The outcome of an earlier move is not known yet' : null;
   }
 
   /** Whether this replica's master is about to claim granted slots. */
-  get isTaking(): boolean {
+  get isAcquiring(): boolean {
     return this.imports.foreignKeys.marks.all.some(({ epoch }) => epoch !== null);
   }
 
   /** Called once the dataset is loaded. A master resumes or ends the slot moves of its previous process. */
   start(): void {
-    const { server, context, records, openSlots } = this.parts;
+    const { server, context, records, openSlots } = this.dependencies;
     const { foreignKeys } = this.imports;
-    records.takeLoaded();
+    records.applyLoadedRecords();
     if (!context.view.myself.isMaster) return;
-    if (context.view.electsInShard) foreignKeys.claimTaken();
-    foreignKeys.keepUnexplained();
+    if (context.view.usesShardElections) foreignKeys.claimGranted();
+    foreignKeys.keepUntrackedKeys();
     openSlots.start();
     this.grant.inherit();
     server.platform.timers.after(0, () => {
@@ -90,11 +91,11 @@ export class SlotMigrations {
    * @param hasShardData false if the dataset is from another shard, so that its keys are not part of an import
    */
   takeOver(hasShardData: boolean): void {
-    const { openSlots } = this.parts;
+    const { openSlots } = this.dependencies;
     const { foreignKeys } = this.imports;
-    foreignKeys.claimTaken();
+    foreignKeys.claimGranted();
     openSlots.takeOver();
-    if (hasShardData) foreignKeys.keepUnexplained();
+    if (hasShardData) foreignKeys.keepUntrackedKeys();
     openSlots.record();
     this.grant.inherit();
     foreignKeys.dropInherited(!hasShardData);
@@ -106,9 +107,9 @@ export class SlotMigrations {
   }
 
   migrate(requests: readonly MigrationRequest[]): void {
-    const { server, context, ownership } = this.parts;
+    const { server, context, ownership } = this.dependencies;
     for (const { slots, target } of requests) {
-      ownership.endedImports.forget(slots);
+      ownership.completedImports.forget(slots);
       const { nowMs, view } = context;
       const entry: MigrationEntry = {
         name: server.platform.random.hex(40),
@@ -118,16 +119,16 @@ export class SlotMigrations {
         sourceId: view.myself.id,
         createdMs: nowMs,
         changedMs: nowMs,
-        heardMs: nowMs,
+        lastContactMs: nowMs,
         state: 'waiting-to-snapshot',
         message: '',
       };
       this.add(entry);
       this.exports.push(
-        new SlotExport(this.parts, this.grant, entry, slots, target, (job) => this.exportOver(job)),
+        new SlotExport(this.dependencies, this.grant, entry, slots, target, (job) => this.onExportEnded(job)),
       );
     }
-    this.parts.openSlots.record();
+    this.dependencies.openSlots.record();
     if (this.exports.length === requests.length) this.exports[0]?.begin();
   }
 
@@ -138,7 +139,7 @@ export class SlotMigrations {
 
   /** Running and ended migrations, the latest first. */
   get list(): readonly MigrationEntry[] {
-    const { context } = this.parts;
+    const { context } = this.dependencies;
     const { nowMs, view } = context;
     if (view.myself.isMaster) return this.entries;
     const arriving = this.imports.foreignKeys.marks.all.filter(({ kind }) => kind === 'begin');
@@ -150,7 +151,7 @@ export class SlotMigrations {
       targetId: '',
       createdMs: nowMs,
       changedMs: nowMs,
-      heardMs: nowMs,
+      lastContactMs: nowMs,
       state: 'occurring-on-primary',
       message: '',
     }));
@@ -178,15 +179,16 @@ export class SlotMigrations {
     this.imports.abandon('the target left the cluster');
   }
 
-  private exportOver(job: SlotExport): void {
+  private onExportEnded(job: SlotExport): void {
     const { entry, slots } = job;
     const isFirst = this.exports[0] === job;
     this.exports.splice(this.exports.indexOf(job), 1);
-    if (job.state === 'success' && this.parts.context.view.myself.isMaster) this.dropLeft(entry, slots);
+    if (job.state === 'success' && this.dependencies.context.view.myself.isMaster)
+      this.dropMovedKeys(entry, slots);
     if (isFirst) this.exports[0]?.begin();
   }
 
-  private dropLeft({ name, targetId }: Grant, slots: SlotSet): void {
+  private dropMovedKeys({ name, targetId }: Grant, slots: SlotSet): void {
     const { foreignKeys } = this.imports;
     foreignKeys.drop(foreignKeys.mark('left', name, targetId, slots));
   }

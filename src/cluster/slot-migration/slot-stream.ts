@@ -9,7 +9,7 @@
  * Large values come last in their slot. A few at a time are frozen and sent in pieces (large-key.ts), while the slot's changes wait. The
  * target hides the keys until it owns the slots, so the order between slots does not matter.
  *
- * The scan does not list a slot's keys, and waits while a slow script is suspended. pace.ts limits its lead over the target.
+ * The scan does not list a slot's keys, and waits while a slow script is suspended. snapshot-pacer.ts limits its lead over the target.
  */
 import type { Database } from '../../data/keyspace/database.js';
 import type { SlotIndex } from '../../data/keyspace/slot-index.js';
@@ -19,7 +19,7 @@ import { TypeCode } from '../../data/keyspace/value.js';
 import { needsSteps } from '../../data/value-types/index.js';
 import { SLOT_COUNT, slotOfRange } from '../../base/resp/key-slot.js';
 import { Request } from '../../base/resp/request.js';
-import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import { NO_DATABASE, type PropagationSink } from '../../engine/server/dispatch/propagation.js';
 import type { Server } from '../../engine/server/server.js';
 import type { SlotSet } from '../view/slots.js';
@@ -40,7 +40,7 @@ export class SlotStream implements PropagationSink {
   /** The dataset was emptied or replaced, so that this stream is useless. */
   isBroken = false;
   /** The longest argument that the target accepts. */
-  maxArgumentBytes = LONGEST_STRING_BYTES;
+  maxArgumentBytes = MAX_STRING_BYTES;
 
   private readonly phases = new Uint8Array(SLOT_COUNT);
   private readonly waiting: Iterator<number>;
@@ -98,7 +98,7 @@ export class SlotStream implements PropagationSink {
   }
 
   /** False while a command is incomplete, so that no other one may be sent. */
-  get isWhole(): boolean {
+  get isAtCommandBoundary(): boolean {
     return this.large?.at(-1)?.isInsideCommand !== true;
   }
 
@@ -152,7 +152,7 @@ export class SlotStream implements PropagationSink {
   private endUnit(): void {
     const { unitKeys, unitCommands, current } = this;
     if (unitCommands.length === 0) return;
-    if (current !== null && unitKeys.some((key) => current.mayHave(key))) {
+    if (current !== null && unitKeys.some((key) => current.mayContain(key))) {
       // The keys' current values already contain all effects of the unit, so forwarding it too would apply some twice.
       for (const key of unitKeys) current.addChanged(key);
     } else {
@@ -168,7 +168,7 @@ export class SlotStream implements PropagationSink {
 
   /** @param encoded is copied */
   private sendChange(encoded: Buffer): void {
-    if (this.isWhole) this.batch.raw(encoded);
+    if (this.isAtCommandBoundary) this.batch.raw(encoded);
     else this.interrupted.push(Buffer.from(encoded));
   }
 

@@ -8,13 +8,13 @@ import type { SlotIndex } from '../../data/keyspace/slot-index.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
 
 /** How many large values are sent as one group, as long as that shrinks the queue. */
-const SMALLEST_GROUP = 4;
+const MIN_GROUP_SIZE = 4;
 
 export class UnsentKeys {
   private isWalking = true;
   private readonly changed = new KeyQueue();
   private readonly large = new KeyQueue();
-  private groupSize = SMALLEST_GROUP;
+  private groupSize = MIN_GROUP_SIZE;
   private largeBeforeLastGroup = Infinity;
 
   constructor(
@@ -25,7 +25,7 @@ export class UnsentKeys {
   }
 
   /** Whether a key may still be unsent. True for every key during the scan, because nothing records which keys it has passed. */
-  mayHave(key: string): boolean {
+  mayContain(key: string): boolean {
     return this.isWalking || this.changed.has(key) || this.large.has(key);
   }
 

@@ -29,13 +29,13 @@ export class WritePause {
     server.pause.begin('slot migration', LIMIT_MS, true);
   }
 
-  /** @param onLong called if the pause has not ended after this time */
-  extendToReads(longestMs: number, onLong: () => void): void {
+  /** @param onTimeout called if the pause has not ended after this time */
+  extendToReads(timeoutMs: number, onTimeout: () => void): void {
     const { server } = this;
     server.pause.extendToReads('slot migration');
-    this.timer = server.platform.timers.after(longestMs, () => {
+    this.timer = server.platform.timers.after(timeoutMs, () => {
       server.beginTurn();
-      onLong();
+      onTimeout();
       server.scheduleTurnEnd();
     });
   }

@@ -57,15 +57,15 @@ export class ClusterView {
   /**
    * Whether this node's shard elects its master without the other masters, and keeps its slots in its replicated data (shard-elections/).
    */
-  electsInShard = false;
+  usesShardElections = false;
   /** This master has paused writes for a manual failover, so that its offset does not change. */
   isPausedForFailover = false;
   /** `cluster_size`: masters with at least one slot, as counted by the last evaluation of the state. */
   size = 0;
   /** How often this node has been given slots. */
-  gainCount = 0;
+  slotGainCount = 0;
   /** For each slot that this process has acquired in a move, its config epoch at that time. */
-  readonly takenAtEpoch = new Map<Slot, Epoch>();
+  readonly acquiredAtEpoch = new Map<Slot, Epoch>();
 
   /** `tls-cluster`: the bus speaks TLS, and the `port` of a node is its TLS port. */
   isBusTls = false;
@@ -96,7 +96,7 @@ export class ClusterView {
 
   /** Changes with the state of the cluster, and with the role, health, link or number of slots of a node. */
   get fingerprint(): string {
-    let text = `${this.serving} ${this.electsInShard}`;
+    let text = `${this.serving} ${this.usesShardElections}`;
     for (const { id, membership, master, health, hasNoAddress, isLinked, slots } of this.nodes)
       text += ` ${id} ${membership} ${master?.id} ${health} ${hasNoAddress} ${isLinked} ${slots.size}`;
     return text;
@@ -197,7 +197,7 @@ export class ClusterView {
 
   private beforeAssigning(owner: KnownNode | null): void {
     this.onChange();
-    if (owner === this.myself) this.gainCount++;
+    if (owner === this.myself) this.slotGainCount++;
     if (owner?.slots.size === 0 && this.hasReplicas) owner.acceptsMigration = true;
   }
 

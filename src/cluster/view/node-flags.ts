@@ -4,20 +4,20 @@ import type { KnownNode } from './node.js';
 
 /** The flags in the order of a CLUSTER NODES line. `name` is null for flags that exist only as bits. */
 const FLAGS: readonly {
-  readonly word: string | null;
+  readonly name: string | null;
   readonly bit: number;
   readonly isSet: (node: KnownNode, isMyself: boolean) => boolean;
 }[] = [
-  { word: 'myself', bit: NodeFlag.myself, isSet: (_node, isMyself) => isMyself },
-  { word: 'master', bit: NodeFlag.master, isSet: (node) => hasRole(node, 'master') },
-  { word: 'slave', bit: NodeFlag.replica, isSet: (node) => hasRole(node, 'replica') },
-  { word: 'fail?', bit: NodeFlag.suspected, isSet: (node) => node.health === 'suspected' },
-  { word: 'fail', bit: NodeFlag.failed, isSet: (node) => node.health === 'failed' },
-  { word: 'handshake', bit: NodeFlag.handshake, isSet: (node) => node.membership === 'handshake' },
-  { word: 'noaddr', bit: NodeFlag.noAddress, isSet: (node) => node.hasNoAddress },
-  { word: null, bit: NodeFlag.meet, isSet: (node) => node.sendsMeet },
-  { word: null, bit: NodeFlag.acceptsMigration, isSet: (node) => node.acceptsMigration },
-  { word: 'nofailover', bit: NodeFlag.neverFailsOver, isSet: (node) => node.neverFailsOver },
+  { name: 'myself', bit: NodeFlag.myself, isSet: (_node, isMyself) => isMyself },
+  { name: 'master', bit: NodeFlag.master, isSet: (node) => hasRole(node, 'master') },
+  { name: 'slave', bit: NodeFlag.replica, isSet: (node) => hasRole(node, 'replica') },
+  { name: 'fail?', bit: NodeFlag.suspected, isSet: (node) => node.health === 'suspected' },
+  { name: 'fail', bit: NodeFlag.failed, isSet: (node) => node.health === 'failed' },
+  { name: 'handshake', bit: NodeFlag.handshake, isSet: (node) => node.membership === 'handshake' },
+  { name: 'noaddr', bit: NodeFlag.noAddress, isSet: (node) => node.hasNoAddress },
+  { name: null, bit: NodeFlag.meet, isSet: (node) => node.sendsMeet },
+  { name: null, bit: NodeFlag.acceptsMigration, isSet: (node) => node.acceptsMigration },
+  { name: 'nofailover', bit: NodeFlag.neverFailsOver, isSet: (node) => node.neverFailsOver },
 ];
 
 /** The role of a node is unknown until the handshake ends. */
@@ -26,9 +26,9 @@ function hasRole({ membership, role }: KnownNode, wanted: KnownNode['role']): bo
 }
 
 /** The node's flags as a comma-separated list. */
-export function flagWords(node: KnownNode, isMyself: boolean): string {
-  const words = FLAGS.filter(({ word, isSet }) => word !== null && isSet(node, isMyself));
-  return words.length === 0 ? 'noflags' : words.map(({ word }) => word).join(',');
+export function flagNames(node: KnownNode, isMyself: boolean): string {
+  const flags = FLAGS.filter(({ name, isSet }) => name !== null && isSet(node, isMyself));
+  return flags.length === 0 ? 'noflags' : flags.map(({ name }) => name).join(',');
 }
 
 export function flagBits(node: KnownNode, isMyself: boolean): number {

@@ -6,7 +6,7 @@
 import { pushAll } from '../../base/platform/arrays.js';
 import { rangeText } from '../../client/cluster-nodes.js';
 import type { ClusterView } from './cluster-view.js';
-import { flagWords } from './node-flags.js';
+import { flagNames } from './node-flags.js';
 import type { KnownNode } from './node.js';
 import { clientPort } from './ports.js';
 
@@ -15,12 +15,12 @@ import { clientPort } from './ports.js';
  * @param auxFields the text after the address: empty, or beginning with a comma
  * @param isTls whether the line has the TLS port
  */
-export function nodeLine(node: KnownNode, view: ClusterView, notes: string, isTls: boolean): string {
+export function nodeLine(node: KnownNode, view: ClusterView, auxFields: string, isTls: boolean): string {
   const isMyself = node === view.myself;
   const fields = [
     node.id,
-    `${node.host}:${clientPort(node, view, isTls)}@${node.busPort}${notes}`,
-    flagWords(node, isMyself),
+    `${node.host}:${clientPort(node, view, isTls)}@${node.busPort}${auxFields}`,
+    flagNames(node, isMyself),
     node.master?.id ?? '-',
     String(node.pingSentMs),
     String(node.pongReceivedMs),

@@ -12,7 +12,7 @@ import { SlotSet } from './slots.js';
 /** `suspected`: this node suspects it (PFAIL). `failed`: a majority of the masters does (FAIL). */
 export type HealthState = 'alive' | 'suspected' | 'failed';
 
-/** `handshake`: only the address is known. `member`: the id is known, too. `probe`: see node-search.ts. */
+/** `handshake`: only the address is known. `member`: the id is known, too. `probe`: see node-rediscovery.ts. */
 export type MembershipState = 'handshake' | 'member' | 'probe';
 
 /** Whether a node has `cluster-shard-elections`. `leading`: it leads a shard that elects by itself. */
@@ -56,7 +56,7 @@ export class KnownNode {
   /** Whether the node's `availability-zone` is its `cluster-preferred-zone`. */
   isInPreferredZone = false;
   /** The node's `durable-handicap`. */
-  handicap = 0;
+  electionPenalty = 0;
   /** The node's support for shard elections according to its last message; null before the first one. */
   shardElections: ShardElections | null = null;
   /** Since when the node has reported that it cannot write; 0 if it can. */

@@ -6,9 +6,9 @@
  * Kernels take positions in the {@link workspace}. All servers of a thread share it, so nothing stays there between turns.
  */
 import { instantiate } from '../../base/platform/node/web-assembly.js';
-import { copyBytes, viewOf, withView } from '../../base/resp/byte-ranges.js';
+import { copyBytes, viewOf, withView } from '../../base/resp/buffer-operations.js';
 import { doubleIn, writeDouble } from '../../base/resp/number-bytes.js';
-import { LONGEST_STRING, PAYLOAD, STAGE, STAGE_BYTES, WORKSPACE_BYTES, type Word } from './code/areas.js';
+import { MAX_STRING, PAYLOAD, STAGE, STAGE_BYTES, WORKSPACE_BYTES, type Word } from './code/areas.js';
 import * as portable from './code/entry.js';
 import { memory } from './code/machine.js';
 import { COMPILED_KERNELS } from './compiled.js';
@@ -24,7 +24,7 @@ const compiled = COMPILED_KERNELS === null ? null : instantiate(COMPILED_KERNELS
 export const kernels: Kernels = compiled === null ? portable : (compiled.functions as Kernels);
 export const workspace: Buffer = compiled === null ? memory : withView(Buffer.from(compiled.memory));
 /** A part of the workspace as a buffer of its own. */
-export const payloadRoom = withView(workspace.subarray(PAYLOAD, PAYLOAD + LONGEST_STRING));
+export const payloadRoom = withView(workspace.subarray(PAYLOAD, PAYLOAD + MAX_STRING));
 const view = viewOf(workspace);
 
 /** The position of some bytes in the workspace. Bytes from elsewhere are copied in, and stay there until the next call. */

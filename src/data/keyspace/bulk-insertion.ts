@@ -2,20 +2,20 @@
  * Adds the small keys of a snapshot to a database. Each key gets its record immediately, but is added to the index in a batch with the
  * following keys, so that their cache misses overlap.
  */
-import { copyBytes } from '../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../base/resp/buffer-operations.js';
 import type { Database } from './database.js';
-import { LONGEST_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
+import { MAX_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
 import { HAS_EXTENSION, type Value } from './value.js';
 
-const KEYS_AT_ONCE = 64;
+const KEYS_PER_BATCH = 64;
 
 /** Reports a key that the database already had. `origin` is the argument of {@link BulkInsertion.add}. */
-export type OnDuplicate = (key: string, place: number) => void;
+export type OnDuplicate = (key: string, origin: number) => void;
 
 export class BulkInsertion {
-  private readonly hashes = new Int32Array(KEYS_AT_ONCE);
-  private readonly addresses = new Int32Array(KEYS_AT_ONCE);
-  private readonly places = new Float64Array(KEYS_AT_ONCE);
+  private readonly hashes = new Int32Array(KEYS_PER_BATCH);
+  private readonly addresses = new Int32Array(KEYS_PER_BATCH);
+  private readonly origins = new Float64Array(KEYS_PER_BATCH);
   private count = 0;
 
   /** @param database may be replaced after {@link complete} */
@@ -25,8 +25,8 @@ export class BulkInsertion {
   ) {}
 
   /** Whether a value qualifies: it is stored inline in its record, and is in no other list of the table. */
-  static takes({ large, length, variant }: Value): boolean {
-    return large === null && length <= LONGEST_INLINE_BYTES && (variant & HAS_EXTENSION) === 0;
+  static accepts({ large, length, variant }: Value): boolean {
+    return large === null && length <= MAX_INLINE_BYTES && (variant & HAS_EXTENSION) === 0;
   }
 
   /**
@@ -40,7 +40,7 @@ export class BulkInsertion {
     value: Value,
     expiresAtMs: number,
     access: number,
-    place: number,
+    origin: number,
   ): void {
     const { table, keyspace } = this.database;
     const { records } = table;
@@ -62,8 +62,8 @@ export class BulkInsertion {
     if (expiresAtMs !== -1) records.setExpiresAtMs(address, expiresAtMs);
     this.hashes[this.count] = table.hashOfBytes(key, start, end);
     this.addresses[this.count] = address;
-    this.places[this.count] = place;
-    if (++this.count === KEYS_AT_ONCE) this.complete();
+    this.origins[this.count] = origin;
+    if (++this.count === KEYS_PER_BATCH) this.complete();
   }
 
   /** Makes the keys a part of the database. The first duplicate is reported, and dropped with all keys after it. */
@@ -73,14 +73,14 @@ export class BulkInsertion {
     this.count = 0;
     const { table } = database;
     const { records, index } = table;
-    if (table.size === 0) database.keyspace.noteUsed(database);
+    if (table.size === 0) database.keyspace.markUsed(database);
     index.touchAll(hashes, count);
     for (let i = 0; i < count; i++) {
       const address = addresses[i];
       if (index.tryInsert(hashes[i], address)) table.added(address);
       else if (this.isDuplicate(i)) return this.drop(i, count);
       else table.add(hashes[i], address);
-      if (records.hasExpiry(address)) table.expiring.lookAgain(address, records.expiresAtMs(address));
+      if (records.hasExpiry(address)) table.expiring.reschedule(address, records.expiresAtMs(address));
     }
   }
 
@@ -98,6 +98,6 @@ export class BulkInsertion {
     const { records } = this.database.table;
     const key = records.key(this.addresses[first]);
     for (let i = first; i < count; i++) records.free(this.addresses[i]);
-    this.onDuplicate(key, this.places[first]);
+    this.onDuplicate(key, this.origins[first]);
   }
 }

@@ -1,12 +1,12 @@
 /** One numbered database. It finds keys as entries, and does not depend on commands or clients. */
 import type { Randomness } from '../../base/platform/platform.js';
-import { MOST_HASHED_ARGUMENTS, type Request } from '../../base/resp/request.js';
+import { MAX_HASHED_ARGUMENTS, type Request } from '../../base/resp/request.js';
 import { Entry } from './entry.js';
 import { KeyList } from './key-list.js';
 import type { Keyspace } from './keyspace.js';
 import { KeyTable } from './store/key-table.js';
 
-const KEYS_AT_ONCE = 64;
+const KEYS_PER_BATCH = 64;
 /** Active expiry retries a key that is being migrated after this time. */
 export const MOVE_WAIT_MS = 100;
 
@@ -37,7 +37,7 @@ export class Database {
     const start = request.startOf(index);
     const end = request.endOf(index);
     const isHashed =
-      keyHashes !== null && index < MOST_HASHED_ARGUMENTS && (request.hashedKeys & (1 << index)) !== 0;
+      keyHashes !== null && index < MAX_HASHED_ARGUMENTS && (request.hashedKeys & (1 << index)) !== 0;
     const hash = isHashed ? keyHashes[index] : this.table.hashOfBytes(buffer, start, end);
     return this.keyspace.nextEntry().locate(this, hash, buffer, start, end - start);
   }
@@ -70,7 +70,7 @@ export class Database {
     let next = cursor;
     for (let left = count; left > 0; left -= found.length) {
       found.length = 0;
-      next = table.index.scan(next, Math.min(left, KEYS_AT_ONCE), found);
+      next = table.index.scan(next, Math.min(left, KEYS_PER_BATCH), found);
       // Prefetches all records, so that their cache misses overlap.
       for (const address of found) table.records.touch(address);
       for (const address of found) visit(entry.locateRecord(table, address));
@@ -104,12 +104,12 @@ export class Database {
    * Runs a slice of active expiry, on a master whose writes are not paused. A step is one expired key, or one check of a group of keys.
    * @returns the number of steps; less than `maxSteps` if no expired key is left
    */
-  expireDue(mostSteps: number): number {
+  expireDue(maxSteps: number): number {
     const { table } = this;
     const { nowMs, hiddenSlots, hooks } = this.keyspace;
     let entry: Entry | undefined;
     let steps = 0;
-    while (steps < mostSteps) {
+    while (steps < maxSteps) {
       const due = table.expiring.takeDue(nowMs);
       if (due === null) break;
       steps += 1 + due.length;
@@ -118,7 +118,7 @@ export class Database {
         entry.locateRecord(table, address);
         // A key that is being migrated must expire on only one of the two nodes.
         if (hiddenSlots?.has(table.records.slot(address)) === true || hooks.isMoving(entry))
-          table.expiring.lookAgain(address, nowMs + MOVE_WAIT_MS);
+          table.expiring.reschedule(address, nowMs + MOVE_WAIT_MS);
         else entry.expire();
       }
     }
@@ -137,7 +137,7 @@ export class Database {
   replaceTable(table: KeyTable): void {
     const before = this.table;
     this.table = table;
-    if (table.size > 0) this.keyspace.noteUsed(this);
+    if (table.size > 0) this.keyspace.markUsed(this);
     this.keyspace.hooks.tableReplaced(this, before);
   }
 

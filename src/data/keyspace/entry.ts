@@ -8,9 +8,9 @@
  *
  * An entry follows its own changes, but not those through another entry of the same key.
  */
-import { copyBytes, NO_BYTES, writeLatin1, allocateBytes } from '../../base/resp/byte-ranges.js';
+import { copyBytes, NO_BYTES, writeLatin1, allocateBytes } from '../../base/resp/buffer-operations.js';
 import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 import type { Database } from './database.js';
 import { DELETED, EXPIRED, KEY_MISS, NEW_KEY, type KeyEvent } from './key-events.js';
 import type { KeyList } from './key-list.js';
@@ -19,11 +19,11 @@ import { freeValue } from './store/blocks.js';
 import type { KeyTable } from './store/key-table.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
-import { LONGEST_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
+import { MAX_INLINE_BYTES, Marks, Shift, Word, wordAt } from './store/records.js';
 import { HAS_EXTENSION, TypeCode, Value } from './value.js';
 
 /** A value moves to a smaller record only if that saves at least this many bytes. */
-const ROOM_TO_KEEP_BYTES = 48;
+const MIN_SHRINK_BYTES = 48;
 const LOW_MARKS = (1 << Shift.Access) - 1;
 const EXTENSION_MARK = HAS_EXTENSION << Shift.Variant;
 
@@ -63,7 +63,7 @@ export class Entry extends Value {
     this.keyStart = start;
     this.keyLength = length;
     this.keyText = null;
-    return this.show(this.table.find(hash, bytes, start, length));
+    return this.loadFromRecord(this.table.find(hash, bytes, start, length));
   }
 
   /** As {@link locate}. The table may be one that the database had before a flush, for a running snapshot. */
@@ -73,7 +73,7 @@ export class Entry extends Value {
     this.keyLength = key.length;
     const bytes = bytesOfKey(key);
     this.keyHash = table.hashOfBytes(bytes, 0, key.length);
-    return this.show(table.find(this.hash, bytes, 0, key.length));
+    return this.loadFromRecord(table.find(this.hash, bytes, 0, key.length));
   }
 
   locateRecord(table: KeyTable, address: number): this {
@@ -83,7 +83,7 @@ export class Entry extends Value {
     this.keyLength = table.records.word(address, Word.KeyLength);
     this.keyText = null;
     this.isKeyInRecord = true;
-    return this.show(address);
+    return this.loadFromRecord(address);
   }
 
   /** Points the entry at the record of another one, which must exist. */
@@ -96,7 +96,7 @@ export class Entry extends Value {
     this.table = this.database.table;
     this.keyBytes = NO_BYTES;
     this.keyText = null;
-    this.show(0);
+    this.loadFromRecord(0);
   }
 
   get key(): string {
@@ -156,7 +156,7 @@ export class Entry extends Value {
 
   /** The memory of the key with its value. */
   get memoryBytes(): number {
-    return this.table.records.memory.sizeOf(this.address) + (this.outside?.sizeBytes ?? 0);
+    return this.table.records.memory.sizeOf(this.address) + (this.external?.sizeBytes ?? 0);
   }
 
   /**
@@ -170,7 +170,7 @@ export class Entry extends Value {
     if (expiryMode === 'delete' && !expiryPaused) this.expire();
     else {
       const { address } = this;
-      this.show(0).hiddenAddress = address;
+      this.loadFromRecord(0).hiddenAddress = address;
     }
     return this;
   }
@@ -197,7 +197,7 @@ export class Entry extends Value {
    */
   forWrite(): this {
     if (this.forPeek().address === 0) {
-      if (this.hiddenAddress !== 0) this.show(this.hiddenAddress).expire();
+      if (this.hiddenAddress !== 0) this.loadFromRecord(this.hiddenAddress).expire();
       return this;
     }
     this.markAccess();
@@ -220,7 +220,7 @@ export class Entry extends Value {
 
   /** Announces the length that the value of a missing key will reach, so that its record need not move for each added element. */
   expectBytes(length: number): void {
-    this.expectedBytes = Math.min(length, LONGEST_INLINE_BYTES);
+    this.expectedBytes = Math.min(length, MAX_INLINE_BYTES);
   }
 
   /** Releases the space that {@link expectBytes} reserved but that was not needed, for example because elements were duplicates. */
@@ -230,11 +230,11 @@ export class Entry extends Value {
   }
 
   resize(length: number, keptBytes: number): void {
-    if (length > LONGEST_INLINE_BYTES || this.long !== null) this.resizeOutside(length, keptBytes);
+    if (length > MAX_INLINE_BYTES || this.long !== null) this.resizeExternal(length, keptBytes);
     else {
       const oldLength = this.length;
       if (this.address === 0 || (length !== oldLength && !this.fits(length, oldLength)))
-        this.place(length, keptBytes, this.expires);
+        this.placeRecord(length, keptBytes, this.expires);
       this.length = length;
       this.store(length | (this.count << 16), 0);
     }
@@ -244,9 +244,9 @@ export class Entry extends Value {
   resetExpiring(type: TypeCode, length: number, expiresAtMs: number | null): void {
     const expires = expiresAtMs !== null;
     if (this.address !== 0 && this.type !== TypeCode.String) this.reportRemoval();
-    if (expires !== this.expires && this.outside === null && length <= LONGEST_INLINE_BYTES) {
+    if (expires !== this.expires && this.external === null && length <= MAX_INLINE_BYTES) {
       this.type = type;
-      this.place(length, 0, expires);
+      this.placeRecord(length, 0, expires);
       this.length = length;
     }
     this.reset(type, 0, length, 0);
@@ -257,7 +257,7 @@ export class Entry extends Value {
    * Replaces the value with a string that stays in its shared buffer. Returns false, and changes nothing, if the string is better copied.
    */
   adoptString(shared: SharedBuffer, start: number, length: number, expiresAtMs: number | null): boolean {
-    const long = length > LONGEST_INLINE_BYTES ? LongBytes.adopt(shared, start, length) : null;
+    const long = length > MAX_INLINE_BYTES ? LongBytes.adopt(shared, start, length) : null;
     if (long === null) return false;
     this.resetExpiring(TypeCode.String, 0, expiresAtMs);
     this.setLarge(long);
@@ -267,11 +267,11 @@ export class Entry extends Value {
   /** Replaces the value and the expire time; see {@link moveFrom}. */
   replace(source: Value, expiresAtMs: number | null = null): void {
     this.resetExpiring(source.type, inlineBytesOf(source), expiresAtMs);
-    this.take(source);
+    this.moveFrom(source);
   }
 
   /** As {@link replace}, but to all observers the key is removed and created again. */
-  renew(source: Value, expiresAtMs: number | null): void {
+  recreate(source: Value, expiresAtMs: number | null): void {
     // The per-slot list and the list of extended keys treat a new key differently, so the old one is removed first.
     if (this.exists && (this.table.slots !== null || (this.variant & HAS_EXTENSION) !== 0)) this.remove();
     if (!this.exists) return this.replace(source, expiresAtMs);
@@ -283,8 +283,8 @@ export class Entry extends Value {
   }
 
   /** Returns a value that can be moved into another key while this key keeps its own. A move does not alter bytes that lie in a record. */
-  copyToTake(): Value {
-    return this.outside === null ? this : this.copy();
+  copyForMove(): Value {
+    return this.external === null ? this : this.copy();
   }
 
   /** Stores a value from a snapshot. Loading is not a change, so nothing is notified. */
@@ -293,23 +293,23 @@ export class Entry extends Value {
     this.length = inlineBytesOf(source);
     this.expires = expiresAtMs !== null;
     this.address = this.createRecord(this.length, this.expires);
-    this.showInline();
-    this.take(source);
+    this.loadInline();
+    this.moveFrom(source);
     if (expiresAtMs !== null) this.table.expiring.setTime(this.address, expiresAtMs);
     this.access = access;
   }
 
   setLarge(large: LargeValue): void {
-    if (this.outside !== null) freeValue(this.giveUpOutside());
-    if (this.address === 0 || !this.fits(0, this.length)) this.place(0, 0, this.expires);
+    if (this.external !== null) freeValue(this.detachExternal());
+    if (this.address === 0 || !this.fits(0, this.length)) this.placeRecord(0, 0, this.expires);
     this.store(this.table.largeValues.add(large), Marks.IsLarge);
-    this.showOutside(large);
+    this.setExternal(large);
   }
 
   override setVariant(variant: number): void {
     this.variant = variant;
     if (this.address === 0) return;
-    this.store(this.table.records.word(this.address, Word.Value), this.outside === null ? 0 : Marks.IsLarge);
+    this.store(this.table.records.word(this.address, Word.Value), this.external === null ? 0 : Marks.IsLarge);
   }
 
   /** Sets or removes the expire time of a key that exists. */
@@ -317,11 +317,11 @@ export class Entry extends Value {
     if ((atMs !== null) !== this.expires) this.moveValue(atMs !== null);
     if (atMs === null) return;
     this.table.expiring.setTime(this.address, atMs);
-    this.noteLocalExpiry(atMs);
+    this.reportLocalExpiry(atMs);
   }
 
   /** Called when the key or a part of its value has got an expire time. */
-  noteLocalExpiry(atMs: number): void {
+  reportLocalExpiry(atMs: number): void {
     // The mode `hide` applies to the clients of a replica. Keys whose expire time came from the replication stream are deleted by the
     // master.
     const { onLocalExpiry, expiryMode } = this.keyspace;
@@ -340,10 +340,10 @@ export class Entry extends Value {
   remove(): void {
     this.keyspace.hooks.beforeRemoval?.(this);
     if (this.keyspace.snapshot !== null) this.saveForSnapshot();
-    if (this.outside !== null) freeValue(this.giveUpOutside());
+    if (this.external !== null) freeValue(this.detachExternal());
     if ((this.variant & HAS_EXTENSION) !== 0) this.setVariant(0);
     this.table.remove(this.hash, this.address);
-    this.show(0).reportRemoval();
+    this.loadFromRecord(0).reportRemoval();
   }
 
   /** Deletes an expired key, and reports the expiry. */
@@ -388,15 +388,15 @@ export class Entry extends Value {
     if (observed.mayInclude(this.hash)) hooks.keyReady(this.database, this.key);
   }
 
-  protected override giveUpOutside(): LargeValue {
+  protected override detachExternal(): LargeValue {
     this.table.largeValues.remove(this.table.records.word(this.address, Word.Value));
     this.store(0, 0);
-    const outside = super.giveUpOutside();
-    this.showInline();
-    return outside;
+    const external = super.detachExternal();
+    this.loadInline();
+    return external;
   }
 
-  private show(address: number): this {
+  private loadFromRecord(address: number): this {
     this.address = address;
     this.hiddenAddress = 0;
     this.large = this.long = null;
@@ -415,7 +415,7 @@ export class Entry extends Value {
     this.type = (marks >> Shift.Type) & 7;
     this.variant = (marks >> Shift.Variant) & 7;
     this.expires = (marks & Marks.HasExpiry) !== 0;
-    if ((marks & Marks.IsLarge) !== 0) this.showOutside(this.table.largeValues.get(value));
+    if ((marks & Marks.IsLarge) !== 0) this.setExternal(this.table.largeValues.get(value));
     else {
       this.bytes = records.bytesOf(address);
       this.start = (at << 2) + records.keyOffset(marks) + this.keyLength;
@@ -425,7 +425,7 @@ export class Entry extends Value {
     return this;
   }
 
-  private showInline(): void {
+  private loadInline(): void {
     this.bytes = this.table.records.bytesOf(this.address);
     this.start = this.table.records.valueStart(this.address);
   }
@@ -458,23 +458,23 @@ export class Entry extends Value {
     const neededBytes = this.start + length - (wordAt(address) << 2);
     const roomBytes = this.table.records.memory.sizeOf(address);
     if (length > oldLength) return neededBytes <= roomBytes;
-    return roomBytes <= neededBytes + (neededBytes >> 1) + ROOM_TO_KEEP_BYTES;
+    return roomBytes <= neededBytes + (neededBytes >> 1) + MIN_SHRINK_BYTES;
   }
 
   /** Moves the key to a record without spare room. */
   private moveValue(expires: boolean): void {
-    const inlineBytes = this.outside === null ? this.length : 0;
-    this.place(inlineBytes, inlineBytes, expires);
+    const inlineBytes = this.external === null ? this.length : 0;
+    this.placeRecord(inlineBytes, inlineBytes, expires);
   }
 
   /** Creates or moves the record. */
-  private place(length: number, keptBytes: number, expires: boolean): void {
+  private placeRecord(length: number, keptBytes: number, expires: boolean): void {
     const isNew = this.address === 0;
     this.address = isNew
       ? this.createRecord(Math.max(length, this.expectedBytes), expires)
       : this.table.move(this.hash, this.address, length, keptBytes, expires);
     this.expires = expires;
-    if (this.outside === null) this.showInline();
+    if (this.external === null) this.loadInline();
     if (!isNew) return;
     this.ready();
     this.notify(NEW_KEY);
@@ -488,13 +488,13 @@ export class Entry extends Value {
         ? table.records.create(this.keyBytes, this.keyStart, keyLength, marks, length)
         : table.records.create(bytesOfKey(keyText), 0, keyLength, marks, length);
     table.records.setWord(address, Word.Snapshot, keyspace.snapshotNumber);
-    if (table.size === 0) keyspace.noteUsed(this.database);
+    if (table.size === 0) keyspace.markUsed(this.database);
     table.add(this.hash, address);
     return address;
   }
 
   /** {@link resize} for a value that is too long for the record, before or after the change. */
-  private resizeOutside(length: number, keptBytes: number): void {
+  private resizeExternal(length: number, keptBytes: number): void {
     const { long, bytes, start, count } = this;
     if (long === null) {
       const created = new LongBytes();
@@ -502,12 +502,12 @@ export class Entry extends Value {
       created.count = count;
       copyBytes(bytes, start, created.block, 0, keptBytes);
       this.setLarge(created);
-    } else if (length > LONGEST_INLINE_BYTES) {
+    } else if (length > MAX_INLINE_BYTES) {
       this.table.largeValues.open(long);
       this.resizeLong(long, length, keptBytes);
       this.setVariant(this.variant);
     } else {
-      this.giveUpOutside();
+      this.detachExternal();
       this.count = count;
       this.resize(length, 0);
       copyBytes(bytes, start, this.bytes, this.start, keptBytes);
@@ -529,12 +529,12 @@ export class Entry extends Value {
 
   /** The hash of the key, which everything that moves or removes the record needs first. */
   get hash(): number {
-    if (this.isKeyInRecord) this.keepKey();
+    if (this.isKeyInRecord) this.detachKey();
     return this.keyHash;
   }
 
   /** Copies the key out of the record, so that it survives a move or removal of the record. */
-  private keepKey(): void {
+  private detachKey(): void {
     this.keyText = this.key;
     this.keyHash = this.table.hashOfBytes(this.keyBytes, this.keyStart, this.keyStart + this.keyLength);
     this.isKeyInRecord = false;
@@ -547,7 +547,7 @@ export class Entry extends Value {
 }
 
 function inlineBytesOf({ length }: Value): number {
-  return length <= LONGEST_INLINE_BYTES ? length : 0;
+  return length <= MAX_INLINE_BYTES ? length : 0;
 }
 
 function bytesOfKey(key: string): Buffer {

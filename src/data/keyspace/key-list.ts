@@ -7,7 +7,7 @@ import { Word } from './store/records.js';
 const FIRST_LENGTH = 16;
 /** The system backs only the pages that are used, so large growth steps save copies and cost no memory. */
 const GROWTH_FACTOR = 16;
-const KEYS_AT_ONCE = 32;
+const KEYS_PER_BATCH = 32;
 
 export class KeyList {
   count = 0;
@@ -26,8 +26,8 @@ export class KeyList {
 
   /** Writes the keys without the header of an array. */
   write(reply: ReplySink): void {
-    for (let from = 0; from < this.count; from += KEYS_AT_ONCE)
-      this.writeSome(reply, from, Math.min(this.count, from + KEYS_AT_ONCE));
+    for (let from = 0; from < this.count; from += KEYS_PER_BATCH)
+      this.writeSome(reply, from, Math.min(this.count, from + KEYS_PER_BATCH));
   }
 
   private writeSome(reply: ReplySink, from: number, to: number): void {

@@ -45,7 +45,7 @@ export interface SnapshotObserver {
 }
 
 const REUSED_ENTRIES = 12;
-const FREED_AT_ONCE = 1000;
+const VALUES_FREED_PER_STEP = 1000;
 
 const SILENT_HOOKS: KeyspaceHooks = {
   observesRange: () => false,
@@ -189,7 +189,7 @@ export class Keyspace {
   }
 
   /** Called when a database gets its first key, or a table with keys. */
-  noteUsed(database: Database): void {
+  markUsed(database: Database): void {
     if (!this.usedDatabases.includes(database)) this.usedDatabases.push(database);
   }
 
@@ -200,7 +200,7 @@ export class Keyspace {
 
   /** Frees a table that no database has any more. A running snapshot, or many large values, delay that. */
   discard(table: KeyTable): void {
-    if (this.snapshot !== null || !table.free(FREED_AT_ONCE)) this.discarded.push(table);
+    if (this.snapshot !== null || !table.free(VALUES_FREED_PER_STEP)) this.discarded.push(table);
   }
 
   get hasDiscarded(): boolean {

@@ -2,13 +2,13 @@
  * A value as bytes, whatever its type. It has one of two forms: a range of bytes with a count of elements (a string or a
  * packed collection), or a {@link LargeValue}. Only the handle of its type (value-types/) knows what the bytes mean.
  */
-import { copyBytes, NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { copyBytes, NO_BYTES } from '../../base/resp/buffer-operations.js';
 import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { EncodingLimits } from './encoding-limits.js';
 import { beginFrozen, endFrozen, freeValue } from './store/blocks.js';
 import type { LargeValue } from './store/large-value.js';
 import { LongBytes } from './store/long-bytes.js';
-import { LONGEST_INLINE_BYTES } from './store/records.js';
+import { MAX_INLINE_BYTES } from './store/records.js';
 
 export const enum TypeCode {
   /** The key does not exist. */
@@ -53,7 +53,7 @@ export abstract class Value {
 
   /** The memory of the value alone. */
   get sizeBytes(): number {
-    return this.outside?.sizeBytes ?? this.length;
+    return this.external?.sizeBytes ?? this.length;
   }
 
   /** A collection without elements, which no key may hold. Strings and streams may be empty. */
@@ -109,7 +109,7 @@ export abstract class Value {
 
   /** Replaces the whole value with space for bytes, which the caller writes. This also ends the large form. */
   reset(type: TypeCode, variant: number, length: number, count: number): void {
-    if (this.large !== null) freeValue(this.giveUpOutside());
+    if (this.large !== null) freeValue(this.detachExternal());
     this.type = type;
     this.variant = variant;
     this.count = count;
@@ -127,17 +127,17 @@ export abstract class Value {
   }
 
   /** Moves the content of another value into this one, and leaves the source empty. Long and large values are not copied. */
-  take(source: Value): void {
+  moveFrom(source: Value): void {
     const { type, variant, length, count } = source;
-    if (source.large === null && length <= LONGEST_INLINE_BYTES) {
+    if (source.large === null && length <= MAX_INLINE_BYTES) {
       this.reset(type, variant, length, count);
       copyBytes(source.bytes, source.start, this.bytes, this.start, length);
-      if (source.long !== null) source.giveUpOutside().free();
+      if (source.long !== null) source.detachExternal().free();
       return;
     }
     this.type = type;
     this.variant = variant;
-    this.setLarge(source.giveUpOutside());
+    this.setLarge(source.detachExternal());
   }
 
   /** The buffer of {@link bytes}, for a reader that wants to hold it; null if they lie in a record. */
@@ -147,33 +147,33 @@ export abstract class Value {
 
   /** An independent value with the same content. */
   copy(): DetachedValue {
-    return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.copy());
+    return this.copyTo(new DetachedValue(this.type, this.limits), this.external?.copy());
   }
 
   /** The current content for the type's `encode`; see {@link LargeValue.freeze}. The caller frees it afterwards. */
   freeze(): DetachedValue {
-    const { outside } = this;
-    if (outside === null) return this.copy();
-    return this.copyTo(new FrozenValue(this.type, this.limits), outside.freeze());
+    const { external } = this;
+    if (external === null) return this.copy();
+    return this.copyTo(new FrozenValue(this.type, this.limits), external.freeze());
   }
 
   /** The part of the value that is stored outside its record. */
-  protected get outside(): LargeValue | null {
+  protected get external(): LargeValue | null {
     return this.large ?? this.long;
   }
 
   /** Transfers the external part, which must exist, to the caller. The value is empty afterwards. */
-  protected giveUpOutside(): LargeValue {
-    const outside = this.outside as LargeValue;
-    this.showOutside(null);
-    return outside;
+  protected detachExternal(): LargeValue {
+    const external = this.external as LargeValue;
+    this.setExternal(null);
+    return external;
   }
 
   /** Sets the fields for a value that does not lie in a record. */
-  protected showOutside(outside: LargeValue | null): void {
-    const long = outside instanceof LongBytes ? outside : null;
+  protected setExternal(external: LargeValue | null): void {
+    const long = external instanceof LongBytes ? external : null;
     this.long = long;
-    this.large = long === null ? outside : null;
+    this.large = long === null ? external : null;
     this.bytes = long === null ? NO_BYTES : long.block;
     this.start = long === null ? 0 : long.start;
     this.length = long === null ? 0 : long.length;
@@ -184,12 +184,12 @@ export abstract class Value {
   protected resizeLong(long: LongBytes, length: number, keptBytes: number): void {
     long.resize(length, keptBytes);
     long.count = this.count;
-    this.showOutside(long);
+    this.setExternal(long);
   }
 
-  protected copyTo(detached: DetachedValue, outside: LargeValue | undefined): DetachedValue {
+  protected copyTo(detached: DetachedValue, external: LargeValue | undefined): DetachedValue {
     detached.variant = this.variant;
-    if (outside !== undefined) detached.setLarge(outside);
+    if (external !== undefined) detached.setLarge(external);
     else {
       detached.splice(0, 0, this.length, this.count);
       copyBytes(this.bytes, this.start, detached.bytes, 0, this.length);
@@ -210,13 +210,13 @@ export class DetachedValue extends Value {
   }
 
   setLarge(large: LargeValue): void {
-    this.outside?.free();
-    this.showOutside(large);
+    this.external?.free();
+    this.setExternal(large);
   }
 
   /** A short value is copied when it is moved into a key, so it needs no block of its own. */
   override fill(source: Buffer, start: number, length: number, count: number, mayBorrow: boolean): void {
-    if (!mayBorrow || length > LONGEST_INLINE_BYTES) return super.fill(source, start, length, count, false);
+    if (!mayBorrow || length > MAX_INLINE_BYTES) return super.fill(source, start, length, count, false);
     this.bytes = source;
     this.start = start;
     this.length = length;
@@ -225,18 +225,18 @@ export class DetachedValue extends Value {
 
   /** As {@link LargeValue.freeze}, for a value that is a part of a large one. */
   freezePart(): DetachedValue {
-    return this.copyTo(new DetachedValue(this.type, this.limits), this.outside?.freeze());
+    return this.copyTo(new DetachedValue(this.type, this.limits), this.external?.freeze());
   }
 
   /** As {@link LargeValue.relocate}. */
   relocate(): void {
-    this.outside?.relocate();
-    this.showOutside(this.outside);
+    this.external?.relocate();
+    this.setExternal(this.external);
   }
 
   /** Frees the memory immediately, unless the value has been moved into a key. */
   free(): void {
-    if (this.outside !== null) this.giveUpOutside().free();
+    if (this.external !== null) this.detachExternal().free();
   }
 }
 
@@ -248,7 +248,7 @@ class FrozenValue extends DetachedValue {
   }
 
   override free(): void {
-    this.showOutside(null);
+    this.setExternal(null);
     endFrozen(this);
   }
 }

@@ -1,7 +1,7 @@
 /** The elements of a listpack or of another compact encoding: integers, and ranges of its bytes. */
 import type { ByteRange } from '../../base/resp/byte-range.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
-import { NoRoomToExpand } from './errors.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
+import { ExpansionOutOfMemory } from './errors.js';
 
 /** Called before a part of a payload allocates this many bytes. Returns whether the memory allows it. */
 export type ExpansionCheck = (bytes: number) => boolean;
@@ -90,7 +90,7 @@ export class CompactElements {
 
   private grow(): void {
     const { bounds, integers } = this;
-    if (this.mayExpand?.(integers.length * ELEMENT_BYTES) === false) throw new NoRoomToExpand();
+    if (this.mayExpand?.(integers.length * ELEMENT_BYTES) === false) throw new ExpansionOutOfMemory();
     (this.bounds = new Uint32Array(2 * bounds.length)).set(bounds);
     (this.integers = new Float64Array(2 * integers.length)).set(integers);
   }

@@ -4,7 +4,7 @@
  */
 
 import type { ByteRange } from '../../base/resp/byte-range.js';
-import { viewOf } from '../../base/resp/byte-ranges.js';
+import { viewOf } from '../../base/resp/buffer-operations.js';
 import { CompactElements, type ExpansionCheck } from './compact-elements.js';
 import { backLengthSize } from './listpack-size.js';
 import { corrupt } from './errors.js';

@@ -4,9 +4,9 @@
  */
 
 import { STAGE_BYTES, Word } from '../kernels/code/areas.js';
-import { SHORTEST_FOLDED_BYTES } from '../kernels/code/folding.js';
+import { MIN_FOLDED_BYTES } from '../kernels/code/folding.js';
 import { kernels, setWordOf, staged, wordOf } from '../kernels/workspace.js';
-import { viewOf } from '../../base/resp/byte-ranges.js';
+import { viewOf } from '../../base/resp/buffer-operations.js';
 
 /** A running checksum. */
 export class Crc64 {
@@ -19,7 +19,7 @@ export class Crc64 {
     for (let from = start; from < end; from += STAGE_BYTES) {
       const length = Math.min(STAGE_BYTES, end - from);
       const at = staged(bytes, from, length);
-      if (length < SHORTEST_FOLDED_BYTES) kernels.extendCrc64(at, at + length);
+      if (length < MIN_FOLDED_BYTES) kernels.extendCrc64(at, at + length);
       else {
         const rest = kernels.foldForCrc(at, at + length, 64);
         setWordOf(Word.Checksum, 0, 0);

@@ -42,7 +42,7 @@ export class MalformedPart extends Error {
 }
 
 /** The memory of the process has no room for a compressed string. */
-export class NoRoomToExpand extends Error {}
+export class ExpansionOutOfMemory extends Error {}
 
 export function corrupt(reason: string): never {
   throw new MalformedPart('corrupt', reason);

@@ -1,13 +1,13 @@
 /** The hash templates of a snapshot of Redis 8.10: lists of field names, to which hashes refer by an id. */
 import { ByteRange } from '../../base/resp/byte-range.js';
 import { readListpack } from './compact-encodings.js';
-import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
+import { corrupt, ExpansionOutOfMemory, unsupported } from './errors.js';
 import { RdbInput } from './input.js';
 import { RdbOutput } from './output.js';
 
 /** A limit, because the ids are on V8's heap, and the process aborts when that is full. */
-const MOST_TEMPLATES = 4_000_000;
-const MOST_NAME_BYTES = 1024 * 1024 * 1024;
+const MAX_TEMPLATES = 4_000_000;
+const MAX_NAME_BYTES = 1024 * 1024 * 1024;
 
 const name = new ByteRange();
 
@@ -24,10 +24,10 @@ export class FieldNames {
   /** Begins a list, and returns its offset. */
   begin(count: number): number {
     if (count === 0 || count === Infinity) corrupt('Invalid number of fields in a hash template');
-    const place = this.output.length;
+    const offset = this.output.length;
     this.output.lengthOf(count);
     this.missing = count;
-    return place;
+    return offset;
   }
 
   readName(input: RdbInput): void {
@@ -42,18 +42,18 @@ export class FieldNames {
   }
 
   /** Returns an input that is positioned at the count of a complete list. */
-  open(place = 0): RdbInput {
+  open(offset = 0): RdbInput {
     const input = new RdbInput();
-    input.restart(this.output.collected, this.output.length, place);
+    input.restart(this.output.collected, this.output.length, offset);
     return input;
   }
 
   private add({ mayExpand }: RdbInput, { bytes, start, end }: ByteRange): void {
     const { output } = this;
     const sizeBytes = output.length + end - start;
-    if (sizeBytes > MOST_NAME_BYTES) unsupported(`Hash templates have more than ${MOST_NAME_BYTES} bytes`);
+    if (sizeBytes > MAX_NAME_BYTES) unsupported(`Hash templates have more than ${MAX_NAME_BYTES} bytes`);
     if (sizeBytes > output.collected.length && mayExpand?.(2 * sizeBytes) === false)
-      throw new NoRoomToExpand();
+      throw new ExpansionOutOfMemory();
     output.range(bytes, start, end);
     name.clear();
     this.missing--;
@@ -62,23 +62,23 @@ export class FieldNames {
 
 export class HashTemplates {
   private readonly names = new FieldNames();
-  private readonly places = new Map<number, number>();
+  private readonly offsets = new Map<number, number>();
 
   /** Reads the next piece of a definition, which has an id, a count and the names. Returns true at its end. */
-  readOn(input: RdbInput): boolean {
-    const { names, places } = this;
+  readNext(input: RdbInput): boolean {
+    const { names, offsets } = this;
     if (names.isComplete) {
       const id = input.lengthOf();
-      if (id === Infinity || places.has(id)) corrupt(`Invalid or repeated hash template ${id}`);
-      if (places.size === MOST_TEMPLATES) unsupported(`There are more than ${MOST_TEMPLATES} hash templates`);
-      places.set(id, names.begin(input.lengthOf()));
+      if (id === Infinity || offsets.has(id)) corrupt(`Invalid or repeated hash template ${id}`);
+      if (offsets.size === MAX_TEMPLATES) unsupported(`There are more than ${MAX_TEMPLATES} hash templates`);
+      offsets.set(id, names.begin(input.lengthOf()));
     } else names.readName(input);
     return names.isComplete;
   }
 
   /** See {@link FieldNames.open}. Null for an unknown id. */
   open(id: number): RdbInput | null {
-    const place = this.places.get(id);
-    return place === undefined ? null : this.names.open(place);
+    const offset = this.offsets.get(id);
+    return offset === undefined ? null : this.names.open(offset);
   }
 }

@@ -9,31 +9,31 @@
 import { EXPANDED, WINDOW, WINDOW_BYTES } from '../kernels/code/areas.js';
 import { workspace } from '../kernels/workspace.js';
 import type { ByteRange } from '../../base/resp/byte-range.js';
-import { allocateBytes, copyBytes, NO_BYTES, viewOf } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, viewOf } from '../../base/resp/buffer-operations.js';
 import { withinInt64 } from '../../base/resp/numbers.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
-import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../../base/resp/string-limits.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
+import { MAX_STRING_BYTES, MAX_VALUE_BYTES } from '../../base/resp/string-limits.js';
 import type { ExpansionCheck } from './compact-elements.js';
 import type { Blob } from './compact-encodings.js';
 import { dialectOf, TEMPLATES_VERSION, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, OTHER_MEANING, StringEncoding, ValueTypeCode } from './format.js';
-import { corrupt, NoRoomToExpand, unsupported } from './errors.js';
+import { corrupt, ExpansionOutOfMemory, unsupported } from './errors.js';
 import type { HashTemplates } from './hash-templates.js';
-import { expandInWorkspace, expandLzf, fitsWorkspace, LARGEST_LZF_EXPANSION } from './lzf.js';
+import { expandInWorkspace, expandLzf, fitsWorkspace, MAX_LZF_EXPANSION } from './lzf.js';
 
 /** Thrown when more bytes are needed. It does not mean an error. */
 export const UNDERFLOW = Symbol('more bytes are needed');
 
 /** The maximum size of the packed form of a collection, or of a part of one. Redis begins another part at 1 GiB. */
-const LONGEST_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
+const MAX_BLOB_BYTES = 2 * 1024 * 1024 * 1024;
 
 /** String values of this size or more are read piece by piece. */
 const LARGE_STRING_BYTES = 1024 * 1024;
 
 /** A longer remainder of an item is not copied to the workspace and back for each chunk. */
-const LONGEST_STAGED_REST_BYTES = 72 * 1024;
+const MAX_STAGED_REST_BYTES = 72 * 1024;
 
-const LARGEST_SPARE_BYTES = 2 * 1024 * 1024;
+const MAX_SPARE_BYTES = 2 * 1024 * 1024;
 const UINT32_LIMIT = 0x1_0000_0000;
 
 export class RdbInput {
@@ -50,7 +50,7 @@ export class RdbInput {
   private position = 0;
   private end = 0;
   /** Whether the window is memory of this class, to which bytes can be appended. */
-  private isOwn = false;
+  private ownsWindow = false;
   /** The last window that this class allocated, kept for reuse unless it was very large. */
   private spare = NO_BYTES;
   private discardedBytes = 0;
@@ -97,10 +97,10 @@ export class RdbInput {
       this.setWindow(chunk);
       this.position = 0;
       this.end = chunk.length;
-      this.isOwn = false;
+      this.ownsWindow = false;
       return;
     }
-    if (!this.isOwn || this.end + chunk.length > this.window.length) this.makeRoom(chunk.length);
+    if (!this.ownsWindow || this.end + chunk.length > this.window.length) this.makeRoom(chunk.length);
     chunk.copy(this.window, this.end);
     this.end += chunk.length;
   }
@@ -111,14 +111,14 @@ export class RdbInput {
    */
   appendInWorkspace(chunk: Buffer): void {
     const left = this.availableBytes;
-    if (left > LONGEST_STAGED_REST_BYTES || left + chunk.length > WINDOW_BYTES) return this.append(chunk);
+    if (left > MAX_STAGED_REST_BYTES || left + chunk.length > WINDOW_BYTES) return this.append(chunk);
     this.window.copy(workspace, WINDOW, this.position, this.end);
     workspace.set(chunk, WINDOW + left);
     this.discardedBytes += this.position - WINDOW;
     this.setWindow(workspace);
     this.position = WINDOW;
     this.end = WINDOW + left + chunk.length;
-    this.isOwn = false;
+    this.ownsWindow = false;
   }
 
   /**
@@ -129,13 +129,13 @@ export class RdbInput {
     this.setWindow(bytes);
     this.position = start;
     this.end = end;
-    this.isOwn = false;
+    this.ownsWindow = false;
     this.discardedBytes = -start;
   }
 
   /** Copies the unread rest of the caller's chunk, so that the caller can reuse it. */
   keep(): void {
-    if (!this.isOwn) this.makeRoom(0);
+    if (!this.ownsWindow) this.makeRoom(0);
   }
 
   /** Removes and returns all unread bytes. */
@@ -220,9 +220,9 @@ export class RdbInput {
   }
 
   /** Reads at least one and at most `maxBytes` of the next bytes. The result is valid until more bytes are appended. */
-  someOf(most: number): Buffer {
+  readUpTo(maxBytes: number): Buffer {
     if (this.availableBytes === 0) throw UNDERFLOW;
-    const at = this.advance(Math.min(most, this.availableBytes));
+    const at = this.advance(Math.min(maxBytes, this.availableBytes));
     return this.window.subarray(at, this.position);
   }
 
@@ -289,8 +289,8 @@ export class RdbInput {
   private compressedLengths(): number {
     this.packedLength = blobLength(this.lengthOf());
     const length = this.lengthOf();
-    if (length > this.packedLength * LARGEST_LZF_EXPANSION) corrupt('Invalid LZF compressed string');
-    if (this.mayExpand?.(length) === false) throw new NoRoomToExpand();
+    if (length > this.packedLength * MAX_LZF_EXPANSION) corrupt('Invalid LZF compressed string');
+    if (this.mayExpand?.(length) === false) throw new ExpansionOutOfMemory();
     return length;
   }
 
@@ -338,32 +338,32 @@ export class RdbInput {
   private makeRoom(addedBytes: number): void {
     const left = this.availableBytes;
     const needed = left + addedBytes;
-    const own = this.isOwn ? this.window : this.spare;
-    const target = needed * 2 <= own.length ? own : allocateBytes(Math.max(needed * 2, 1024));
-    if (target.length <= LARGEST_SPARE_BYTES) this.spare = target;
+    const ownedWindow = this.ownsWindow ? this.window : this.spare;
+    const target = needed * 2 <= ownedWindow.length ? ownedWindow : allocateBytes(Math.max(needed * 2, 1024));
+    if (target.length <= MAX_SPARE_BYTES) this.spare = target;
     this.window.copy(target, 0, this.position, this.end);
     this.discardedBytes += this.position;
     this.setWindow(target);
     this.position = 0;
     this.end = left;
-    this.isOwn = true;
+    this.ownsWindow = true;
   }
 }
 
 /** Checks the length of a key, a field, an element or a function source. */
 function textLength(length: number): number {
-  if (length <= LONGEST_STRING_BYTES) return length;
+  if (length <= MAX_STRING_BYTES) return length;
   return unsupported(
-    `A key or an element has ${length} bytes; this server cannot hold more than ${LONGEST_STRING_BYTES}`,
+    `A key or an element has ${length} bytes; this server cannot hold more than ${MAX_STRING_BYTES}`,
   );
 }
 
 function valueLength(length: number): number {
-  if (length <= LONGEST_VALUE_BYTES) return length;
-  return unsupported(`A value has ${length} bytes; this server cannot hold more than ${LONGEST_VALUE_BYTES}`);
+  if (length <= MAX_VALUE_BYTES) return length;
+  return unsupported(`A value has ${length} bytes; this server cannot hold more than ${MAX_VALUE_BYTES}`);
 }
 
 function blobLength(length: number): number {
-  if (length <= LONGEST_BLOB_BYTES) return length;
-  return corrupt(`A packed form of ${length} bytes is longer than the limit of ${LONGEST_BLOB_BYTES}`);
+  if (length <= MAX_BLOB_BYTES) return length;
+  return corrupt(`A packed form of ${length} bytes is longer than the limit of ${MAX_BLOB_BYTES}`);
 }

@@ -6,21 +6,21 @@ import {
   mayBeWideInteger,
   type BackLengthForm,
 } from './listpack-size.js';
-import { allocateBytes, copyBytes, viewOf } from '../../base/resp/byte-ranges.js';
-import { integerIn, LONGEST_FORMATTED_DOUBLE, writeDouble } from '../../base/resp/number-bytes.js';
+import { allocateBytes, copyBytes, viewOf } from '../../base/resp/buffer-operations.js';
+import { integerIn, MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../base/resp/number-bytes.js';
 import { parseInt64, parseSafeInteger } from '../../base/resp/numbers.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 
 const HEADER_BYTES = 6;
 const END_MARK = 0xff;
 /** The count in the header when there are at least this many elements. Readers then count the elements themselves. */
 const COUNT_UNKNOWN = 65535;
 /** Longest decimal form of a 64-bit integer. */
-const LONGEST_INTEGER = 20;
+const MAX_INTEGER_LENGTH = 20;
 /** Encoding byte, length and back length of the largest string. */
-const LARGEST_ELEMENT_OVERHEAD = 10;
+const MAX_ELEMENT_OVERHEAD_BYTES = 10;
 
-const scoreText = allocateBytes(LONGEST_FORMATTED_DOUBLE);
+const scoreText = allocateBytes(MAX_FORMATTED_DOUBLE_LENGTH);
 
 /** Builds listpacks one after the other in the same buffer. */
 export class ListpackBuilder {
@@ -70,7 +70,7 @@ export class ListpackBuilder {
   }
 
   appendInteger(value: number | bigint): void {
-    this.reserve(LARGEST_ELEMENT_OVERHEAD);
+    this.reserve(MAX_ELEMENT_OVERHEAD_BYTES);
     const view = viewOf(this.bytes);
     const start = this.used;
     let sizeBytes = 9;
@@ -117,7 +117,7 @@ export class ListpackBuilder {
 
   /** Appends a string of this length, and returns where the caller must write its bytes. */
   private appendSpace(length: number): number {
-    this.reserve(length + LARGEST_ELEMENT_OVERHEAD);
+    this.reserve(length + MAX_ELEMENT_OVERHEAD_BYTES);
     const { bytes } = this;
     const start = this.used;
     if (length < 64) {
@@ -159,5 +159,5 @@ export class ListpackBuilder {
 }
 
 function mayBeInteger(first: number, length: number): boolean {
-  return length > 0 && length <= LONGEST_INTEGER && ((first >= 48 && first <= 57) || first === 45);
+  return length > 0 && length <= MAX_INTEGER_LENGTH && ((first >= 48 && first <= 57) || first === 45);
 }

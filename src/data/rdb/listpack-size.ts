@@ -6,13 +6,13 @@
 
 import { integerIn } from '../../base/resp/number-bytes.js';
 import { parseInt64, parseSafeInteger, SAFE_DIGITS } from '../../base/resp/numbers.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 
 /** The header (total size, count) and end mark of a listpack. */
 export const LISTPACK_OVERHEAD_BYTES = 7;
 
 /** The length of the longest decimal 64-bit integer. */
-const LONGEST_INTEGER = 20;
+const MAX_INTEGER_LENGTH = 20;
 
 /**
  * The size of an element in a listpack. A canonical integer has its smallest encoding, other elements are
@@ -20,7 +20,7 @@ const LONGEST_INTEGER = 20;
  */
 export function packedSize(element: string): number {
   const length = element.length;
-  if (length > 0 && length <= LONGEST_INTEGER && looksNumeric(element)) {
+  if (length > 0 && length <= MAX_INTEGER_LENGTH && looksNumeric(element)) {
     const integer = parseSafeInteger(element);
     if (!Number.isNaN(integer)) return packedIntegerSize(integer);
     if (parseInt64(element) !== null) return 10;
@@ -31,7 +31,7 @@ export function packedSize(element: string): number {
 /** As {@link packedSize}, for an element that lies in a buffer. */
 export function packedSizeOfBytes(bytes: Buffer, start: number, end: number): number {
   const length = end - start;
-  const mayBeInteger = length > 0 && length <= LONGEST_INTEGER && isDigit(bytes[end - 1]);
+  const mayBeInteger = length > 0 && length <= MAX_INTEGER_LENGTH && isDigit(bytes[end - 1]);
   const integer = mayBeInteger ? integerIn(bytes, start, end) : NaN;
   if (!Number.isNaN(integer)) return packedIntegerSize(integer);
   const mayBeWide = mayBeInteger && mayBeWideInteger(bytes, start, end);
@@ -68,11 +68,11 @@ export function packedIntegerSize(integer: number): number {
 export type BackLengthForm = 'long' | 'short';
 
 /** The length of the shortest string whose back length has two forms. */
-export const SHORTEST_BORDER_BYTES = 16_378;
+export const MIN_BORDER_BYTES = 16_378;
 
 /** Whether the back length of a string of this length has two forms. */
 export function isBorderLength(length: number): boolean {
-  return length === SHORTEST_BORDER_BYTES || length === 2_097_146 || length === 268_435_450;
+  return length === MIN_BORDER_BYTES || length === 2_097_146 || length === 268_435_450;
 }
 
 export function backLengthSize(sizeBytes: number, form: BackLengthForm = 'long'): number {

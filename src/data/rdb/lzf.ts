@@ -6,20 +6,20 @@
  *     111ooooo LLLLLLLL oooooooo               the same with 7 + L
  */
 
-import { EXPANDED, LONGEST_STRING, Word } from '../kernels/code/areas.js';
+import { EXPANDED, MAX_STRING, Word } from '../kernels/code/areas.js';
 import { kernels, staged, wordOf, workspace } from '../kernels/workspace.js';
-import { copyBytes } from '../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../base/resp/buffer-operations.js';
 import { corrupt } from './errors.js';
 
-const LONGEST_MATCH = 264;
-const LONGEST_RUN_BYTES = 33;
+const MAX_MATCH_BYTES = 264;
+const MAX_RUN_BYTES = 33;
 const FARTHEST = 8192;
 /** A long string is expanded in pieces of about this size. */
 const PIECE_BYTES = 48 * 1024;
 const INVALID = 'Invalid LZF compressed string';
 
 /** The largest ratio of expanded to compressed bytes: three bytes stand for one match of the greatest length. */
-export const LARGEST_LZF_EXPANSION = LONGEST_MATCH / 3;
+export const MAX_LZF_EXPANSION = MAX_MATCH_BYTES / 3;
 
 /**
  * - `thorough` finds the matches that Redis finds, so that payloads of DUMP have the same bytes.
@@ -29,7 +29,7 @@ export const LARGEST_LZF_EXPANSION = LONGEST_MATCH / 3;
 export type LzfEffort = 'thorough' | 'fast';
 
 /** A string that shrinks by less than this share is not worth the time of compressing and expanding it. */
-const LEAST_GAIN_SHIFT = 4;
+const MIN_GAIN_SHIFT = 4;
 /** After this many failures in a row, only one in {@link SAMPLE_INTERVAL} strings is tried. */
 const FAILURES_TO_SAMPLE = 64;
 const SAMPLE_INTERVAL = 8;
@@ -53,7 +53,7 @@ export class LzfCompressor {
     if (failed >= FAILURES_TO_SAMPLE && failed % SAMPLE_INTERVAL !== 0) return 0;
     const packedBytes = kernels.compressLzf(staged(input, start, length), length, failures === null ? 1 : 0);
     if (packedBytes > maxBytes) return 0;
-    if (failures !== null && length - packedBytes >= length >> LEAST_GAIN_SHIFT)
+    if (failures !== null && length - packedBytes >= length >> MIN_GAIN_SHIFT)
       failures[Math.clz32(length)] = 0;
     return packedBytes;
   }
@@ -61,7 +61,7 @@ export class LzfCompressor {
 
 /** Whether {@link expandInWorkspace} has room for a string. No valid compressed form is more than twice as long as the string. */
 export function fitsWorkspace(packedBytes: number, length: number): boolean {
-  return length <= LONGEST_STRING && packedBytes <= 2 * LONGEST_STRING;
+  return length <= MAX_STRING && packedBytes <= 2 * MAX_STRING;
 }
 
 /** Expands bytes to exactly `length` bytes of the workspace, from `EXPANDED` on. */
@@ -84,7 +84,7 @@ export function expandLzf(input: Buffer, start: number, end: number, output: Buf
   for (let from = start, target = EXPANDED; from < end;) {
     const pieceBytes = Math.min(end - from, PIECE_BYTES);
     const at = staged(input, from, pieceBytes);
-    const stop = at + pieceBytes - (from + pieceBytes < end ? LONGEST_RUN_BYTES : 0);
+    const stop = at + pieceBytes - (from + pieceBytes < end ? MAX_RUN_BYTES : 0);
     const reached = kernels.expandLzf(at, stop, target, target + PIECE_BYTES);
     from += wordOf(Word.Next) - at;
     if (reached < target || from > end || doneBytes + reached - target > length) corrupt(INVALID);

@@ -5,11 +5,17 @@
 
 import { COMPRESSED, LISTPACK, PAYLOAD } from '../kernels/code/areas.js';
 import { kernels, payloadRoom, workspace } from '../kernels/workspace.js';
-import { allocateBytes, copyBytes, scratchBytesOf, viewOf, withView } from '../../base/resp/byte-ranges.js';
+import {
+  allocateBytes,
+  copyBytes,
+  scratchBytesOf,
+  viewOf,
+  withView,
+} from '../../base/resp/buffer-operations.js';
 import { integerIn } from '../../base/resp/number-bytes.js';
 import { ListpackBuilder } from './listpack-builder.js';
 import type { BackLengthForm } from './listpack-size.js';
-import { LONGEST_BUFFER_BYTES } from '../../base/resp/string-limits.js';
+import { MAX_BUFFER_BYTES } from '../../base/resp/string-limits.js';
 import { LzfCompressor, type LzfEffort } from './lzf.js';
 import { dialectOf, type Dialect } from './dialect.js';
 import { DEFAULT_RDB_VERSION, StringEncoding, type WritableRdbVersion } from './format.js';
@@ -21,18 +27,18 @@ const STRING_COST_BYTES = 16;
 
 const FIRST_CAPACITY = 4096;
 /** Redis compresses strings longer than this, and only if that saves four bytes. */
-const SHORTEST_COMPRESSED = 20;
+const MIN_COMPRESSED_LENGTH = 20;
 const COMPRESSION_GAIN = 4;
 /** Longer strings are not compressed, because that would take longer than a time slice. */
-const LONGEST_COMPRESSED = 64 * 1024;
+const MAX_COMPRESSED_LENGTH = 64 * 1024;
 /** Up to this length a loop is faster than the call into the native encoder. */
 const SHORT_STRING = 24;
-const LONGEST_INT32 = 11;
+const MAX_INT32_LENGTH = 11;
 const NINE = 57;
 const UINT32_LIMIT = 0x1_0000_0000;
 
 /** The number of buffers kept for reuse. They come back many at a time when a disk or a replica has been behind. */
-const MOST_SPARE_BUFFERS = 128;
+const MAX_SPARE_BUFFERS = 128;
 
 export class RdbOutput {
   /** For a value that is written as a listpack. It must be finished within one step. */
@@ -89,10 +95,10 @@ export class RdbOutput {
 
   /** Returns the collected bytes and starts a new buffer. */
   take(): Buffer {
-    const taken = withView(this.bytes.subarray(0, this.used));
+    const buffer = withView(this.bytes.subarray(0, this.used));
     this.bytes = this.spare.pop() ?? allocateBytes(FIRST_CAPACITY + this.used + (this.used >>> 2));
     this.clear();
-    return taken;
+    return buffer;
   }
 
   /**
@@ -100,8 +106,8 @@ export class RdbOutput {
    * code may use it. Without this a snapshot leaves as much garbage as it has bytes, and garbage collection blocks the
    * server.
    */
-  recycle(taken: Buffer): void {
-    if (this.spare.length < MOST_SPARE_BUFFERS) this.spare.push(withView(Buffer.from(taken.buffer)));
+  recycle(buffer: Buffer): void {
+    if (this.spare.length < MAX_SPARE_BUFFERS) this.spare.push(withView(Buffer.from(buffer.buffer)));
   }
 
   /** Adds bytes that the caller writes. Returns their position in {@link collected}. */
@@ -171,8 +177,8 @@ export class RdbOutput {
   range(bytes: Buffer, start: number, end: number): void {
     const length = end - start;
     this.extraWorkBytes += STRING_COST_BYTES;
-    if (length > SHORTEST_COMPRESSED && this.compressed(bytes, start, length)) return;
-    if (length <= LONGEST_INT32 && length > 0 && viewOf(bytes).getUint8(end - 1) <= NINE) {
+    if (length > MIN_COMPRESSED_LENGTH && this.compressed(bytes, start, length)) return;
+    if (length <= MAX_INT32_LENGTH && length > 0 && viewOf(bytes).getUint8(end - 1) <= NINE) {
       const integer = integerIn(bytes, start, end);
       if (integer >= -0x8000_0000 && integer <= 0x7fff_ffff) return this.integerString(integer);
     }
@@ -227,7 +233,7 @@ export class RdbOutput {
   /** Returns false, and writes nothing, if the string is not compressed. */
   private compressed(bytes: Buffer, start: number, length: number): boolean {
     const { compressor } = this;
-    if (compressor === null || length > LONGEST_COMPRESSED) return false;
+    if (compressor === null || length > MAX_COMPRESSED_LENGTH) return false;
     const packedLength = compressor.compress(bytes, start, length, length - COMPRESSION_GAIN);
     if (packedLength === 0) return false;
     this.extraWorkBytes += length - packedLength;
@@ -251,7 +257,7 @@ export class RdbOutput {
   }
 
   private grow(needed: number): void {
-    const grown = allocateBytes(Math.max(needed, Math.min(this.bytes.length * 2, LONGEST_BUFFER_BYTES)));
+    const grown = allocateBytes(Math.max(needed, Math.min(this.bytes.length * 2, MAX_BUFFER_BYTES)));
     this.bytes.copy(grown, 0, 0, this.used);
     this.bytes = grown;
   }

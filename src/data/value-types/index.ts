@@ -15,17 +15,17 @@ import { SORTED_SET } from './sorted-set/type.js';
 
 import { STREAM } from './stream/type.js';
 import { STRING } from './string/type.js';
-import type { LoadStep, ValueType, WholeLoader } from './value-type.js';
+import type { LoadStep, ValueType, FastLoader } from './value-type.js';
 
 const TYPES: readonly ValueType[] = [STRING, LIST, SET, SORTED_SET, HASH, STREAM];
 
 const BY_CODE: ValueType[] = [];
 const BY_RDB_TYPE = new Map<number, { readonly code: TypeCode; readonly load: (value: Value) => LoadStep }>();
 /** The fast loaders, indexed by the type's code in snapshots. */
-const WHOLE_LOADERS = Array.from({ length: 512 }, (): { code: TypeCode; load: WholeLoader } | null => null);
+const FAST_LOADERS = Array.from({ length: 512 }, (): { code: TypeCode; load: FastLoader } | null => null);
 for (const type of TYPES) {
-  for (const [rdbType, load] of Object.entries(type.wholeLoaders))
-    WHOLE_LOADERS[Number(rdbType)] = { code: type.code, load };
+  for (const [rdbType, load] of Object.entries(type.fastLoaders))
+    FAST_LOADERS[Number(rdbType)] = { code: type.code, load };
   BY_CODE[type.code] = type;
   for (const [rdbType, load] of Object.entries(type.loaders))
     BY_RDB_TYPE.set(Number(rdbType), { code: type.code, load });
@@ -67,8 +67,8 @@ export class Load {
 }
 
 /** See {@link FastLoader}. The value has no block of its own. If the result is false, nothing was read. */
-export function loadWhole(rdbType: ValueTypeCode, value: DetachedValue, input: RdbInput): boolean {
-  const loader = WHOLE_LOADERS[rdbType];
+export function loadFast(rdbType: ValueTypeCode, value: DetachedValue, input: RdbInput): boolean {
+  const loader = FAST_LOADERS[rdbType];
   if (loader === null) return false;
   const { mark } = input;
   value.type = loader.code;

@@ -1,5 +1,5 @@
 /** The two shapes that most collections have in a snapshot. */
-import { DECLINED, LONGEST_STRING, PACKED } from '../kernels/code/areas.js';
+import { DECLINED, MAX_STRING, PACKED } from '../kernels/code/areas.js';
 import { kernels, staged, workspace } from '../kernels/workspace.js';
 import { hashBytes, type HashSeed } from '../keyspace/store/key-hash.js';
 import type { Value } from '../keyspace/value.js';
@@ -55,7 +55,7 @@ export function distinct(
 
 /** Prepares a listpack for the kernels. Returns the number of its elements, or DECLINED. */
 export function listElements({ bytes, start, end }: Blob): number {
-  if (end - start > LONGEST_STRING) return DECLINED;
+  if (end - start > MAX_STRING) return DECLINED;
   const at = staged(bytes, start, end - start);
   return kernels.listElements(at, at + end - start);
 }
@@ -67,8 +67,8 @@ export function fillPacked(value: Value, length: number, count: number, input: R
 }
 
 /** A limit of the configuration as an argument of a kernel. */
-export function limitForKernel(longestBytes: number): number {
-  return Math.min(longestBytes, LONGEST_STRING);
+export function limitForKernel(maxElementBytes: number): number {
+  return Math.min(maxElementBytes, MAX_STRING);
 }
 
 export type CompactReader = (blob: Blob, name: string, mayExpand: ExpansionCheck | null) => CompactElements;

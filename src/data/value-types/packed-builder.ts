@@ -1,7 +1,7 @@
 /** Turns the elements of a compact encoding into packed ones, for a stream's node that the kernels have declined. */
 import type { CompactElements } from '../rdb/compact-elements.js';
 import { ByteRange } from '../../base/resp/byte-range.js';
-import { allocateBytes } from '../../base/resp/byte-ranges.js';
+import { allocateBytes } from '../../base/resp/buffer-operations.js';
 import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
 import { writeElement } from './packed-elements.js';
 
@@ -34,7 +34,7 @@ class PackedBuilder {
 }
 
 /** The room that some elements need in a packed form. */
-export function mostBytesOf({ sizeBytes, length }: CompactElements): number {
+export function maxPackedBytesOf({ sizeBytes, length }: CompactElements): number {
   return sizeBytes + length * GROWTH_BYTES;
 }
 

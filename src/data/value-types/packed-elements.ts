@@ -2,7 +2,7 @@
  * The form of packed collections: the elements one after the other, each with its length before it in one byte, or 255
  * and four bytes.
  */
-import { copyBytes, equalBytes } from '../../base/resp/byte-ranges.js';
+import { copyBytes, equalBytes } from '../../base/resp/buffer-operations.js';
 
 const LONG = 255;
 const LONG_PREFIX_BYTES = 5;

@@ -24,7 +24,7 @@ export type LoadStep = (input: RdbInput) => boolean;
  * Reads a typical small value in one call, without creating an object. Returns false, and leaves the value empty, for a value that needs
  * its {@link LoadStep}s, including a corrupt one.
  */
-export type WholeLoader = (value: Value, input: RdbInput) => boolean;
+export type FastLoader = (value: Value, input: RdbInput) => boolean;
 
 export interface ValueType<Handle = unknown> {
   readonly code: TypeCode;
@@ -50,7 +50,7 @@ export interface ValueType<Handle = unknown> {
   readonly encode: (value: Value, output: RdbOutput) => Steps;
   /** For each form in snapshots: fills an empty value. The checks are Redis's, such as that for duplicates. */
   readonly loaders: Readonly<Partial<Record<ValueTypeCode, (value: Value) => LoadStep>>>;
-  readonly wholeLoaders: Readonly<Partial<Record<ValueTypeCode, WholeLoader>>>;
+  readonly fastLoaders: Readonly<Partial<Record<ValueTypeCode, FastLoader>>>;
   /** The commands that Redis writes for a key with `aof-use-rdb-preamble no`. */
   readonly commands: (key: string, value: Value) => Iterable<readonly string[]>;
   /** The commands that send a value in pieces, if {@link commands} are too long for that or lose a part of it. */
@@ -74,17 +74,17 @@ export const MAX_PIECE_BYTES = 256 * 1024;
 
 /** Commands with up to 64 items each. Only a single item exceeds the size of a piece. @param next gives the arguments of the next item */
 export function* inGroups(head: readonly string[], count: number, next: () => string[]): Iterable<string[]> {
-  let [words, itemCount, sizeBytes] = [[...head], 0, 0];
+  let [args, itemCount, sizeBytes] = [[...head], 0, 0];
   for (let index = 0; index < count; index++) {
     const item = next();
     const itemBytes = item.reduce((sum, { length }) => sum + length, 0);
     if (itemCount === ITEMS_PER_COMMAND || (itemCount > 0 && sizeBytes + itemBytes > MAX_PIECE_BYTES)) {
-      yield words;
-      [words, itemCount, sizeBytes] = [[...head], 0, 0];
+      yield args;
+      [args, itemCount, sizeBytes] = [[...head], 0, 0];
     }
-    for (const word of item) words.push(word);
+    for (const word of item) args.push(word);
     itemCount++;
     sizeBytes += itemBytes;
   }
-  if (itemCount > 0) yield words;
+  if (itemCount > 0) yield args;
 }

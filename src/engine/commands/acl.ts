@@ -6,7 +6,7 @@ import { requestOf } from '../../base/resp/command-writer.js';
 import { writeBulks } from '../../base/resp/reply-sink.js';
 import type { Request } from '../../base/resp/request.js';
 import { describeDenial } from '../server/acl/acl.js';
-import { hasBlanks } from '../server/acl/rule-words.js';
+import { hasBlanks } from '../server/acl/rule-tokens.js';
 import type { Selector } from '../server/acl/selector.js';
 import { acknowledgeChange } from '../server/administration.js';
 import type { Client } from '../server/clients/client.js';
@@ -20,7 +20,7 @@ import {
 import { parseInteger } from './arguments.js';
 import { wrongArgumentCount } from './error-texts.js';
 import { writeHelp } from './help.js';
-import { wrongSubcommandUse } from './subcommand-use.js';
+import { subcommandError } from './subcommand-error.js';
 
 const NO_ACL_FILE =
   'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.';
@@ -29,7 +29,7 @@ const SAVE_FAILED =
 const GENPASS_BITS =
   'ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096';
 const DEFAULT_PASSWORD_BITS = 256;
-const MOST_PASSWORD_BITS = 4096;
+const MAX_PASSWORD_BITS = 4096;
 const DEFAULT_LOG_COUNT = 10;
 
 function listUsers(client: Client): void {
@@ -125,7 +125,7 @@ function listCategory(client: Client, request: Request): void {
     return;
   }
   if (args.length > 3) {
-    reply.error(wrongSubcommandUse('acl', args[1]));
+    reply.error(subcommandError('acl', args[1]));
     return;
   }
   const name = toLowerAscii(args[2]);
@@ -147,7 +147,7 @@ function showLog(client: Client, request: Request): void {
   const args = request.texts();
   const { reply, server } = client;
   if (args.length > 3) {
-    reply.error(wrongSubcommandUse('acl', args[1]));
+    reply.error(subcommandError('acl', args[1]));
     return;
   }
   if (args.length === 3 && isWord(args[2], 'reset')) {
@@ -190,11 +190,11 @@ function showLog(client: Client, request: Request): void {
 function generatePassword(client: Client, request: Request): void {
   const args = request.texts();
   if (args.length > 3) {
-    client.reply.error(wrongSubcommandUse('acl', args[1]));
+    client.reply.error(subcommandError('acl', args[1]));
     return;
   }
   const bits = args.length === 3 ? parseInteger(args[2]) : DEFAULT_PASSWORD_BITS;
-  if (!(bits > 0 && bits <= MOST_PASSWORD_BITS)) {
+  if (!(bits > 0 && bits <= MAX_PASSWORD_BITS)) {
     client.reply.error(GENPASS_BITS);
     return;
   }

@@ -66,15 +66,15 @@ class SyntaxParser {
   /** Arguments up to `end` ('' is the end of the text). */
   sequence(separator: ' ' | '|', end: string): CommandArgument[] {
     const found = [this.argument()];
-    while (this.takes(separator)) found.push(this.argument());
-    if (end === '' ? this.position < this.text.length : !this.takes(end)) this.fail();
+    while (this.consume(separator)) found.push(this.argument());
+    if (end === '' ? this.position < this.text.length : !this.consume(end)) this.fail();
     return found;
   }
 
   private argument(): CommandArgument {
-    if (!this.takes('[')) return this.required();
+    if (!this.consume('[')) return this.required();
     const argument = { ...this.required(), isOptional: true };
-    if (!this.takes(']')) this.fail();
+    if (!this.consume(']')) this.fail();
     return argument;
   }
 
@@ -84,7 +84,7 @@ class SyntaxParser {
       this.position += 4;
       return { ...this.value(this.match(WORD)), token: word, isMultiple: true, isTokenMultiple: true };
     }
-    if (this.takes('=')) return { ...this.value(this.match(WORD)), token: word };
+    if (this.consume('=')) return { ...this.value(this.match(WORD)), token: word };
     const next = this.text[this.position] ?? '';
     const isValue = next !== '(' && (/[a-z]/.test(word) || VALUE_MARKS.includes(next));
     return isValue ? this.value(word) : this.pureToken(word);
@@ -92,9 +92,9 @@ class SyntaxParser {
 
   private pureToken(token: string): CommandArgument {
     let name = toLowerAscii(token);
-    if (this.takes('(')) {
+    if (this.consume('(')) {
       name = this.match(WORD);
-      if (!this.takes(')')) this.fail();
+      if (!this.consume(')')) this.fail();
     }
     return this.withVersions({
       ...BARE,
@@ -106,26 +106,26 @@ class SyntaxParser {
   }
 
   private value(name: string): CommandArgument {
-    const keySpec = this.takes('@') ? Number(this.match(INDEX)) : null;
-    const typeName = this.takes(':') ? this.match(TYPE) : keySpec === null ? 'string' : 'key';
-    const displayText = this.takes('/') ? this.match(DISPLAY) : name;
+    const keySpec = this.consume('@') ? Number(this.match(INDEX)) : null;
+    const typeName = this.consume(':') ? this.match(TYPE) : keySpec === null ? 'string' : 'key';
+    const displayText = this.consume('/') ? this.match(DISPLAY) : name;
     let argument: CommandArgument = { ...BARE, name, type: typeName as ArgumentType, displayText, keySpec };
-    if (this.takes('<')) {
+    if (this.consume('<')) {
       argument = { ...argument, type: 'oneof', displayText: null, parts: this.sequence('|', '>') };
-    } else if (this.takes('{')) {
+    } else if (this.consume('{')) {
       argument = { ...argument, type: 'block', displayText: null, parts: this.sequence(' ', '}') };
     }
-    if (this.takes('...')) argument = { ...argument, isMultiple: true };
+    if (this.consume('...')) argument = { ...argument, isMultiple: true };
     return this.withVersions(argument);
   }
 
   private withVersions(argument: CommandArgument): CommandArgument {
-    const since = this.takes('^') ? this.match(VERSION) : null;
-    const deprecatedSince = this.takes('!') ? this.match(VERSION) : null;
+    const since = this.consume('^') ? this.match(VERSION) : null;
+    const deprecatedSince = this.consume('!') ? this.match(VERSION) : null;
     return { ...argument, since, deprecatedSince };
   }
 
-  private takes(mark: string): boolean {
+  private consume(mark: string): boolean {
     if (!this.text.startsWith(mark, this.position)) return false;
     this.position += mark.length;
     return true;

@@ -19,11 +19,11 @@ export function writeCommandInfo(reply: ReplySink, command: Command): void {
   reply.arrayHeader(10);
   reply.bulk(command.fullName);
   reply.integer(command.arity);
-  writeWords(reply, visibleFlags(command, range.isMovable));
+  writeSimpleStrings(reply, visibleFlags(command, range.isMovable));
   reply.integer(range.first);
   reply.integer(range.last);
   reply.integer(range.step);
-  writeWords(
+  writeSimpleStrings(
     reply,
     ACL_CATEGORIES.filter((category) => command.categories.has(category)).map((name) => `@${name}`),
   );
@@ -59,7 +59,7 @@ export function writeCommandDocs(reply: ReplySink, command: Command): void {
   }
   if (isDeprecated) {
     reply.bulk('doc_flags');
-    writeWords(reply, ['deprecated']);
+    writeSimpleStrings(reply, ['deprecated']);
   }
   if (changes.length > 0) {
     reply.bulk('history');
@@ -118,7 +118,7 @@ function writeArgument(reply: ReplySink, argument: CommandArgument): void {
   }
   if (flags.length > 0) {
     reply.bulk('flags');
-    writeWords(reply, flags);
+    writeSimpleStrings(reply, flags);
   }
   if (parts.length > 0) {
     reply.bulk('arguments');
@@ -127,9 +127,9 @@ function writeArgument(reply: ReplySink, argument: CommandArgument): void {
 }
 
 /** Writes a set of simple strings. */
-export function writeWords(reply: ReplySink, words: readonly string[]): void {
-  reply.setHeader(words.length);
-  for (const word of words) reply.simple(word);
+export function writeSimpleStrings(reply: ReplySink, items: readonly string[]): void {
+  reply.setHeader(items.length);
+  for (const word of items) reply.simple(word);
 }
 
 function visibleFlags(command: Command, hasMovableKeys: boolean): CommandFlag[] {
@@ -144,7 +144,7 @@ function writeKeySpec(reply: ReplySink, spec: KeySpec): void {
   const { flags, begin, find } = spec;
   reply.mapHeader(3);
   reply.bulk('flags');
-  writeWords(reply, flags);
+  writeSimpleStrings(reply, flags);
   reply.bulk('begin_search');
   if (begin === 'unknown') writePart(reply, 'unknown', []);
   else if ('index' in begin) writePart(reply, 'index', [['index', begin.index]]);

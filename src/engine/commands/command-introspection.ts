@@ -13,7 +13,7 @@ import {
   type CommandHandler,
   type CommandSpec,
 } from '../server/dispatch/command.js';
-import { writeCommandDocs, writeCommandInfo, writeWords } from './command-description.js';
+import { writeCommandDocs, writeCommandInfo, writeSimpleStrings } from './command-description.js';
 import { SYNTAX_ERROR } from './error-texts.js';
 import { writeHelp } from './help.js';
 
@@ -116,7 +116,7 @@ function showKeys(client: Client, args: string[], withFlags: boolean): void {
   for (const { position, flags } of keys) {
     if (withFlags) reply.arrayHeader(2);
     reply.bulk(given.text(position));
-    if (withFlags) writeWords(reply, flags);
+    if (withFlags) writeSimpleStrings(reply, flags);
   }
 }
 

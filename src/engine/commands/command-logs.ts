@@ -7,7 +7,7 @@ import type { CommandHandler, CommandSpec } from '../server/dispatch/command.js'
 import { COMMAND_LOG_KINDS, type CommandLog } from '../server/statistics/command-log.js';
 import { parseInteger } from './arguments.js';
 import { writeHelp } from './help.js';
-import { wrongSubcommandUse } from './subcommand-use.js';
+import { subcommandError } from './subcommand-error.js';
 
 const DEFAULT_COUNT = 10;
 
@@ -41,7 +41,7 @@ const reset: LogHandler = ({ reply }, log) => {
 
 function onSlowLog(handler: LogHandler): CommandHandler {
   return (client, request) => {
-    if (request.count > 3) client.reply.error(wrongSubcommandUse('slowlog', request.text(1)));
+    if (request.count > 3) client.reply.error(subcommandError('slowlog', request.text(1)));
     else handler(client, client.server.commandLogs.slow, request);
   };
 }

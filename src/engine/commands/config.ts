@@ -4,11 +4,11 @@ import type { Request } from '../../base/resp/request.js';
 import { acknowledgeChange } from '../server/administration.js';
 import type { Client } from '../server/clients/client.js';
 import { isLocal } from '../server/clients/clients.js';
-import { LateReply } from '../server/clients/late-reply.js';
+import { DeferredReply } from '../server/clients/deferred-reply.js';
 import type { CommandFlag, CommandSpec } from '../server/dispatch/command.js';
 import type { Server } from '../server/server.js';
 import { SYNTAX_ERROR } from './error-texts.js';
-import { answerWithChecks, stateFileTrials } from './failover-checks.js';
+import { replyWithChecks, stateFileTrials } from './failover-checks.js';
 import { writeHelp } from './help.js';
 
 function get(client: Client, request: Request): void {
@@ -37,7 +37,7 @@ function set(client: Client, request: Request): void {
     pairs.push([args[i], args[i + 1]]);
   }
   const names = pairs.map(([name]) => name);
-  if (!blocking.mayBlock(client) && config.mayTakeTime(names)) {
+  if (!blocking.mayBlock(client) && config.mayBeAsync(names)) {
     reply.error(
       'ERR CONFIG SET of a directive that takes time to apply is not possible inside a transaction',
     );
@@ -90,12 +90,12 @@ function rewriteFile(client: Client, force: boolean): void {
   if (!configWriter.isWriting && !(isDurable && mayWait)) {
     const problem = configWriter.rewriteSync(force);
     logRewrite(server, problem);
-    answerRewrite(client, problem);
+    replyToRewrite(client, problem);
   } else if (mayWait) {
-    const late = new LateReply(client);
+    const late = new DeferredReply(client);
     configWriter.rewrite((problem) => {
       logRewrite(server, problem);
-      late.give(() => answerRewrite(client, problem));
+      late.send(() => replyToRewrite(client, problem));
     }, force);
     late.wait();
   } else {
@@ -114,7 +114,7 @@ function logRewrite({ log }: Server, problem: string | null): void {
   else log.warning(`CONFIG REWRITE failed: ${problem}`);
 }
 
-function answerRewrite({ reply }: Client, problem: string | null): void {
+function replyToRewrite({ reply }: Client, problem: string | null): void {
   if (problem === null) reply.ok();
   else reply.error(`ERR Rewriting config file: ${problem}`);
 }
@@ -197,7 +197,7 @@ export const configCommand: CommandSpec = {
       arity: -2,
       flags: ['admin', 'noscript', 'loading', 'stale'],
       handler: (client, request) =>
-        answerWithChecks(client, request.texts(2), [
+        replyWithChecks(client, request.texts(2), [
           ...stateFileTrials(client.server),
           ...client.server.memberTrials(),
         ]),

@@ -1,5 +1,5 @@
 /** The common parts of SENTINEL CKFAILOVER and CONFIG CKFAILOVER: the time limit, the check of a file, and the reply. */
-import { PASSED, type CheckResult, type Trial } from '../../failover/checks.js';
+import { PASSED, type CheckResult, type DryRun } from '../../failover/failover-checks.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../base/platform/temporary-paths.js';
@@ -8,30 +8,30 @@ import { parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 
-const DEFAULT_LIMIT_MS = 1000;
-const LONGEST_LIMIT_MS = 60_000;
+const DEFAULT_TIMEOUT_MS = 1000;
+const MAX_TIMEOUT_MS = 60_000;
 /** The errors of a directory that accepts no new file. A file that is itself a mount point can still be replaced in place there. */
-const CLOSED_DIRECTORY: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS']);
+const READ_ONLY_DIRECTORY_ERRORS: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS']);
 const BLOCK_BYTES = 4096;
 
 /**
  * Runs all trials concurrently, and replies with one map for each. The client is blocked until then.
  * @param rest the last arguments of the command: nothing, or the time limit in milliseconds
  */
-export function answerWithChecks(client: Client, rest: readonly string[], trials: readonly Trial[]): void {
+export function replyWithChecks(client: Client, rest: readonly string[], trials: readonly DryRun[]): void {
   const { reply, server } = client;
-  const limitMs = rest.length === 0 ? DEFAULT_LIMIT_MS : parseSafeInteger(rest[0]);
-  if (rest.length > 1 || !(limitMs >= 1 && limitMs <= LONGEST_LIMIT_MS))
-    return reply.error(`ERR The timeout must be one number from 1 to ${LONGEST_LIMIT_MS}`);
+  const limitMs = rest.length === 0 ? DEFAULT_TIMEOUT_MS : parseSafeInteger(rest[0]);
+  if (rest.length > 1 || !(limitMs >= 1 && limitMs <= MAX_TIMEOUT_MS))
+    return reply.error(`ERR The timeout must be one number from 1 to ${MAX_TIMEOUT_MS}`);
   if (!server.blocking.mayBlock(client)) return reply.error('ERR Command not allowed inside a transaction');
-  const results = new Map<Trial, CheckResult>();
+  const results = new Map<DryRun, CheckResult>();
   const endings: ((() => void) | void)[] = [];
   let state: 'beginning' | 'blocked' | 'over' = 'beginning';
   const end = (): void => {
     state = 'over';
     for (const ending of endings) ending?.();
   };
-  const answer = (): void => {
+  const respond = (): void => {
     end();
     reply.arrayHeader(trials.length);
     for (const trial of trials) {
@@ -48,18 +48,18 @@ export function answerWithChecks(client: Client, rest: readonly string[], trials
     const ending = trial.begin((result) => {
       results.set(trial, result);
       if (state !== 'blocked' || results.size < trials.length) return;
-      answer();
+      respond();
       server.blocking.release(client);
     });
     endings.push(ending);
   }
-  if (results.size === trials.length) return answer();
+  if (results.size === trials.length) return respond();
   state = 'blocked';
-  server.blocking.block(client, limitMs, answer, end);
+  server.blocking.block(client, limitMs, respond, end);
 }
 
 /** The files that a data server must save before it votes or changes its role. */
-export function stateFileTrials({ platform, config: { values } }: Server): Trial[] {
+export function stateFileTrials({ platform, config: { values } }: Server): DryRun[] {
   const names = [
     ...(values['cluster-enabled'] ? [values['cluster-config-file']] : []),
     ...(values['min-replicas-to-acknowledge'] > 0 ? [values['durable-group-file']] : []),
@@ -68,10 +68,11 @@ export function stateFileTrials({ platform, config: { values } }: Server): Trial
 }
 
 /** Writes a temporary file beside a state file and removes it. The state file stays as it is, because an operator may be editing it. */
-export function fileTrial({ disk, processes, random }: Platform, path: string): Trial {
+export function fileTrial({ disk, processes, random }: Platform, path: string): DryRun {
   const begin = (done: (result: CheckResult) => void): void => {
     const finish = (error: NodeJS.ErrnoException | null): void => {
-      const isSaved = error === null || (CLOSED_DIRECTORY.has(error.code ?? '') && disk.isWritableSync(path));
+      const isSaved =
+        error === null || (READ_ONLY_DIRECTORY_ERRORS.has(error.code ?? '') && disk.isWritableSync(path));
       done(isSaved ? PASSED : { code: 'unwritable', reason: systemErrorText(error) });
     };
     const temporary = temporaryPath(replacementPrefix(path), processes.pid, random.hex(UNIQUE_DIGITS));

@@ -1,5 +1,5 @@
 /** The reply to SENTINEL HISTORY and CLUSTER HISTORY: one map for each step. */
-import type { FailoverHistory } from '../../failover/history.js';
+import type { FailoverHistory } from '../../failover/failover-history.js';
 import type { ReplySink } from '../../base/resp/reply-sink.js';
 
 export function writeHistory(reply: ReplySink, { steps }: FailoverHistory): void {

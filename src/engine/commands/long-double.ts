@@ -5,7 +5,7 @@
  */
 import type { ByteRange } from '../../base/resp/byte-range.js';
 import { parseHexadecimalFloat, shiftedToNearest } from '../../base/resp/numbers.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
 import { addPlainDecimals, isPlainDecimal } from './plain-decimals.js';
 
 /**
@@ -25,7 +25,7 @@ const UNDERFLOW_EXPONENT = -16444;
  */
 const EXPONENT_BOUND = 12000;
 /** A longer text is not accepted as a number. */
-export const LONGEST_FLOAT = 5119;
+export const MAX_FLOAT_LENGTH = 5119;
 const SHOWN_DECIMALS = 17;
 
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
@@ -52,7 +52,7 @@ export function addFloats(first: ByteRange, second: ByteRange, result: ByteRange
 }
 
 function longDoubleIn({ bytes, start, length }: ByteRange): LongDouble | null {
-  return length > LONGEST_FLOAT ? null : parseLongDouble(sliceBytes(bytes, start, length));
+  return length > MAX_FLOAT_LENGTH ? null : parseLongDouble(sliceBytes(bytes, start, length));
 }
 
 /**
@@ -60,7 +60,7 @@ function longDoubleIn({ bytes, start, length }: ByteRange): LongDouble | null {
  * format.
  */
 export function parseLongDouble(text: string): LongDouble | null {
-  if (text.length > LONGEST_FLOAT) return null;
+  if (text.length > MAX_FLOAT_LENGTH) return null;
   if (INFINITE.test(text)) return 'infinite';
   const hexadecimal = parseHexadecimalFloat(text);
   if (hexadecimal !== null) {
@@ -71,9 +71,9 @@ export function parseLongDouble(text: string): LongDouble | null {
   }
   const match = DECIMAL.exec(text);
   if (match === null) return null;
-  const [, sign, whole, fraction = '', exponentText = '0'] = match;
-  if (whole.length + fraction.length === 0) return null;
-  const digits = signed(sign, BigInt(whole + fraction));
+  const [, sign, integerPart, fraction = '', exponentText = '0'] = match;
+  if (integerPart.length + fraction.length === 0) return null;
+  const digits = signed(sign, BigInt(integerPart + fraction));
   if (digits === 0n) return { mantissa: 0n, exponent: 0 };
   const exponent = Number(exponentText) - fraction.length;
   if (Math.abs(exponent) > EXPONENT_BOUND) return null;
@@ -97,9 +97,9 @@ export function formatLongDouble(value: Exclude<LongDouble, 'infinite'>): string
   const shown = shiftedToNearest(scaled, -value.exponent)
     .toString()
     .padStart(SHOWN_DECIMALS + 1, '0');
-  const whole = shown.slice(0, -SHOWN_DECIMALS);
+  const integerPart = shown.slice(0, -SHOWN_DECIMALS);
   const fraction = shown.slice(-SHOWN_DECIMALS).replace(/0+$/, '');
-  const text = fraction === '' ? whole : `${whole}.${fraction}`;
+  const text = fraction === '' ? integerPart : `${integerPart}.${fraction}`;
   return negative && text !== '0' ? `-${text}` : text;
 }
 

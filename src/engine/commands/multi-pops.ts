@@ -22,7 +22,7 @@ export interface PopEnd<Handle> {
 }
 
 /** BLPOP, BZPOPMIN and their relatives. */
-export function waitingPop<Handle>(end: PopEnd<Handle>): CommandHandler {
+export function blockingPop<Handle>(end: PopEnd<Handle>): CommandHandler {
   return (client, request) => {
     const timeoutMs = timeoutAt(client, request, request.count - 1);
     if (!Number.isNaN(timeoutMs)) popFromFirst(client, request, 1, request.count - 1, end, 0, timeoutMs);

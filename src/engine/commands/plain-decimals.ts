@@ -9,7 +9,7 @@ import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
 const MINUS = 45;
 const POINT = 46;
 const ZERO = 48;
-const MOST_WHOLE_DIGITS = 15;
+const MAX_INTEGER_DIGITS = 15;
 /** The 17 decimals of a reply are handled in two parts. */
 const UPPER_DECIMALS = 8;
 const DECIMALS = 17;
@@ -20,8 +20,8 @@ const POWERS_OF_TEN = Float64Array.from({ length: DECIMALS + 1 }, (_, exponent) 
 /** A rounding that moves a number by more than this fraction of a unit in the last place is too near to a tie. */
 const NEARLY_HALF = 0.49999;
 /** The exact sum of numbers that differ by more than this factor may not fit into two doubles. */
-const GREATEST_RATIO = 2 ** 36;
-const LONGEST_RESULT = 40;
+const MAX_RATIO = 2 ** 36;
+const MAX_RESULT_LENGTH = 40;
 
 const floatView = new DataView(new ArrayBuffer(8));
 
@@ -35,11 +35,11 @@ class DoubleDouble {
     const isNegative = start < end && bytes[start] === MINUS;
     const first = isNegative ? start + 1 : start;
     let at = first;
-    let whole = 0;
-    for (; at < end && at - first < MOST_WHOLE_DIGITS && isDigit(bytes[at]); at++)
-      whole = whole * 10 + (bytes[at] - ZERO);
+    let integerPart = 0;
+    for (; at < end && at - first < MAX_INTEGER_DIGITS && isDigit(bytes[at]); at++)
+      integerPart = integerPart * 10 + (bytes[at] - ZERO);
     if (at === first) return false;
-    this.high = whole;
+    this.high = integerPart;
     this.low = 0;
     if (at < end && (bytes[at] !== POINT || !this.addDecimals(bytes, at + 1, end))) return false;
     if (isNegative) this.negate();
@@ -49,7 +49,7 @@ class DoubleDouble {
   /** Returns false if the sum cannot be rounded here. */
   add({ high, low }: DoubleDouble): boolean {
     const ratio = Math.abs(this.high / high);
-    if (high !== 0 && ratio !== 0 && (ratio > GREATEST_RATIO || ratio < 1 / GREATEST_RATIO)) return false;
+    if (high !== 0 && ratio !== 0 && (ratio > MAX_RATIO || ratio < 1 / MAX_RATIO)) return false;
     const lows = this.low + low;
     this.setSum(this.high, high);
     this.setSum(this.high, this.low + lows);
@@ -61,8 +61,8 @@ class DoubleDouble {
   write(target: ByteRange): boolean {
     const isNegative = this.high < 0;
     if (isNegative) this.negate();
-    let whole = Math.floor(this.high);
-    this.setSum(this.high - whole, this.low);
+    let integerPart = Math.floor(this.high);
+    this.setSum(this.high - integerPart, this.low);
     const scaled = this.high * UPPER_SCALE;
     let upper = Math.floor(scaled);
     const exact =
@@ -72,13 +72,13 @@ class DoubleDouble {
     const carry = Math.floor(lower / LOWER_SCALE);
     lower -= carry * LOWER_SCALE;
     upper += carry;
-    whole += Math.floor(upper / UPPER_SCALE);
+    integerPart += Math.floor(upper / UPPER_SCALE);
     upper -= Math.floor(upper / UPPER_SCALE) * UPPER_SCALE;
 
-    const { bytes } = target.reserve(LONGEST_RESULT);
+    const { bytes } = target.reserve(MAX_RESULT_LENGTH);
     let at = 0;
-    if (isNegative && whole + upper + lower > 0) bytes[at++] = MINUS;
-    const point = writeInteger(bytes, at, whole, integerLength(whole));
+    if (isNegative && integerPart + upper + lower > 0) bytes[at++] = MINUS;
+    const point = writeInteger(bytes, at, integerPart, integerLength(integerPart));
     bytes[point] = POINT;
     at = writeInteger(bytes, point + 1, upper, UPPER_DECIMALS);
     if (lower > 0) at = writeInteger(bytes, at, lower, DECIMALS - UPPER_DECIMALS);

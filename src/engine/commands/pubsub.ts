@@ -16,7 +16,7 @@ import {
 } from '../server/dispatch/command.js';
 import { Origin, type SubscriptionKind } from '../server/pubsub.js';
 import { writeHelp } from './help.js';
-import { mayTake } from './memory-room.js';
+import { mayAllocate } from './memory-check.js';
 
 const SHORT_MESSAGE_BYTES = 16 * 1024;
 
@@ -46,9 +46,10 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   // For the memory check a message counts once for each subscriber. Short messages always pass, because sentinels' messages must.
   const receiversOfLong =
     messageBytes > SHORT_MESSAGE_BYTES ? pubsub.countReceivers(request.text(1), isSharded) : null;
-  if (receiversOfLong !== null && !mayTake(client, messageBytes * receiversOfLong)) return;
+  if (receiversOfLong !== null && !mayAllocate(client, messageBytes * receiversOfLong)) return;
   pubsub.publishedCount++;
-  const isKept = pubsub.kept?.isOn === true && pubsub.kept.keepPublished(client, request, isSharded);
+  const isKept =
+    pubsub.retained?.isOn === true && pubsub.retained.retainPublished(client, request, isSharded);
   if (cluster === null && client.propagates && !(pause.isActive && pause.letsHelloPass(request)))
     propagation.addRequest(client.database.index, request, 'replicas');
   if (cluster === null && !isSharded && !pubsub.hasListeners) return client.reply.integer(0);
@@ -56,11 +57,11 @@ function publish(client: Client, request: Request, isSharded: boolean): void {
   if (cluster === null && receiversOfLong === 0 && !pubsub.isObserved(channel))
     return client.reply.integer(0);
   const message = request.payload(2, buffers.minSharedBytes);
-  const origin = isKept ? Origin.Kept : Origin.Unkept;
+  const origin = isKept ? Origin.Retained : Origin.Unretained;
   const receivers = isSharded
     ? pubsub.publishToShard(channel, message, origin)
     : pubsub.publish(channel, message, origin);
-  client.server.memory.process.note(receivers * messageBytes);
+  client.server.memory.process.recordAllocation(receivers * messageBytes);
   cluster?.publish(channel, message, isSharded);
   client.reply.integer(receivers);
 }

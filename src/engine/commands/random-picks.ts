@@ -30,15 +30,15 @@ export function pickRandom<Handle extends Scannable>(
   client: Client,
   request: Request,
   type: ValueType<Handle>,
-  valuesWord: string | null,
+  valuesOption: string | null,
   write: (client: Client, handle: Handle, withValues: boolean) => void,
   candidatesOf?: (client: Client, handle: Handle, picks: number) => number[] | null,
 ): void {
   const { reply, server } = client;
   const { random } = server.platform;
   const hasCount = request.count > 2;
-  const withValues = request.count === 4 && valuesWord !== null && request.isWord(3, valuesWord);
-  if (request.count > 3 && valuesWord === null) return reply.error(SYNTAX_ERROR);
+  const withValues = request.count === 4 && valuesOption !== null && request.isWord(3, valuesOption);
+  if (request.count > 3 && valuesOption === null) return reply.error(SYNTAX_ERROR);
   const count = hasCount ? pickCount(client, request, withValues) : -1;
   if (Number.isNaN(count)) return;
   if (request.count > 3 && !withValues) return reply.error(SYNTAX_ERROR);

@@ -52,7 +52,7 @@ export function scanOptions(
   client: Client,
   request: Request,
   from: number,
-  own: 'type' | 'novalues' | 'noscores' | null,
+  extraOption: 'type' | 'novalues' | 'noscores' | null,
 ): ScanOptions | null {
   const options: ScanOptions = { count: DEFAULT_COUNT, pattern: null, type: null, withValues: true };
   let patternAt = 0;
@@ -65,8 +65,12 @@ export function scanOptions(
     } else if (hasValue && request.isWord(i, 'match')) {
       patternAt = ++i;
       continue;
-    } else if (own !== null && request.isWord(i, own) && (hasValue || own !== 'type')) {
-      if (own === 'type') options.type = request.text(++i);
+    } else if (
+      extraOption !== null &&
+      request.isWord(i, extraOption) &&
+      (hasValue || extraOption !== 'type')
+    ) {
+      if (extraOption === 'type') options.type = request.text(++i);
       else options.withValues = false;
       continue;
     } else if (request.isWord(i, 'novalues')) {
@@ -111,13 +115,13 @@ export function scanCollection<Handle extends Scannable>(
   request: Request,
   cursor: number,
   handle: Handle,
-  own: 'novalues' | 'noscores' | null,
+  extraOption: 'novalues' | 'noscores' | null,
   matches: (handle: Handle, options: ScanOptions) => boolean,
   write: (client: Client, handle: Handle, withValues: boolean) => void,
 ): void {
   const { size, large } = handle.value;
   if (size === 0) return writeScanHead(client, 0, 0);
-  const options = scanOptions(client, request, 3, own);
+  const options = scanOptions(client, request, 3, extraOption);
   if (options === null) return;
   const end = large === null || cursor === 0 || cursor > size ? size : cursor;
   const start = large === null ? 0 : Math.max(0, end - options.count);
@@ -131,7 +135,7 @@ export function scanCollection<Handle extends Scannable>(
     }
   }
   const count = found?.length ?? end - start;
-  const withValues = own !== null && options.withValues;
+  const withValues = extraOption !== null && options.withValues;
   writeScanHead(client, start, withValues ? 2 * count : count);
   handle.rewind();
   for (let i = 0; i < count; i++) {

@@ -21,27 +21,27 @@ function readShutdown(args: readonly string[]): ShutdownOptions | 'abort' | null
 /** SHUTDOWN. The client is blocked and gets a reply only if the shutdown fails. */
 function shutdown(client: Client, request: Request): void {
   const { server, reply } = client;
-  const asked = readShutdown(request.texts());
-  if (asked === null) {
+  const requested = readShutdown(request.texts());
+  if (requested === null) {
     reply.error(SYNTAX_ERROR);
     return;
   }
-  if (asked === 'abort') {
+  if (requested === 'abort') {
     if (server.shutdown.abort()) reply.ok();
     else reply.error('ERR No shutdown in progress.');
     return;
   }
   if (server.suspension.isActive) {
-    if (asked.save !== 'nosave') {
+    if (requested.save !== 'nosave') {
       reply.error(server.suspension.busyText);
       return;
     }
-  } else if (!asked.now && server.dispatcher.deniesBlocking) {
+  } else if (!requested.now && server.dispatcher.deniesBlocking) {
     reply.error("ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING client");
     return;
   }
   server.blocking.block(client, 0, null, () => undefined);
-  server.shutdown.begin(asked, () => {
+  server.shutdown.begin(requested, () => {
     if (client.closed || client.blocked === null) return;
     reply.error('ERR Errors trying to SHUTDOWN. Check logs.');
     server.blocking.release(client);

@@ -2,21 +2,21 @@
  * The limit on the length of string values: `proto-max-bulk-len`, but at most the longest value that the
  * process can hold.
  */
-import { LONGEST_VALUE_BYTES, STRING_TOO_LONG } from '../../base/resp/string-limits.js';
+import { MAX_VALUE_BYTES, STRING_TOO_LONG } from '../../base/resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 
 /**
  * The limit for a client. Commands from a master, the AOF or the source of a slot migration have already been checked, so only the limit of
  * the process applies to them.
  */
-export function longestValueBytes(client: Client): number {
-  if (client.isTrusted || client.isImportingSlots) return LONGEST_VALUE_BYTES;
-  return Math.min(client.server.config.values['proto-max-bulk-len'], LONGEST_VALUE_BYTES);
+export function maxValueBytes(client: Client): number {
+  if (client.isTrusted || client.isImportingSlots) return MAX_VALUE_BYTES;
+  return Math.min(client.server.config.values['proto-max-bulk-len'], MAX_VALUE_BYTES);
 }
 
 /** Checks the length of a new value. Returns false after an error reply when it exceeds the limit. */
 export function mayHaveLength(client: Client, lengthBytes: number): boolean {
-  if (lengthBytes <= longestValueBytes(client)) return true;
+  if (lengthBytes <= maxValueBytes(client)) return true;
   client.reply.error(STRING_TOO_LONG);
   return false;
 }

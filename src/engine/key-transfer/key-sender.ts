@@ -43,7 +43,7 @@ export interface DialectAttempt {
 }
 
 /** A key to send once more. */
-interface RepeatedKey {
+interface ResentKey {
   readonly key: string;
   readonly replaces: boolean;
   /** The dialect to try after the target has refused the other one. */
@@ -74,10 +74,10 @@ export class KeySender {
   private readonly targetId: string | null;
   private nextKey = 0;
   /** Keys to send once more: the target may have an older value of them. */
-  private repeated: RepeatedKey[] = [];
+  private toResend: ResentKey[] = [];
   /** Commands without a reply, in order: RESTORE for a key, or CLIENT KILL for an abandoned connection. */
-  private readonly unanswered = new Deque<KeyInTransit | AbandonedLink>();
-  private unansweredBytes = 0;
+  private readonly pending = new Deque<KeyInTransit | AbandonedLink>();
+  private pendingBytes = 0;
   /** Abandoned connections for which CLIENT KILL was sent over the current connection. */
   private killed = new Set<AbandonedLink>();
   /** Serialised bytes that the connection has not accepted, because it is congested. */
@@ -100,8 +100,8 @@ export class KeySender {
   }
 
   /** Records that the target may have stored this key, although it stays here. */
-  noteUnsettled(key: string): void {
-    this.targetCopies?.noteUnsettled(key, this.targetId);
+  markUnsettled(key: string): void {
+    this.targetCopies?.markUnsettled(key, this.targetId);
   }
 
   /** Null outside cluster mode, and for MIGRATE with COPY. */
@@ -111,12 +111,12 @@ export class KeySender {
 
   /** Whether every key has been serialised. */
   get hasNoMoreKeys(): boolean {
-    return this.repeated.length === 0 && this.nextKey === this.keys.length;
+    return this.toResend.length === 0 && this.nextKey === this.keys.length;
   }
 
   /** The number of commands to which the target has not replied. */
-  get unansweredCount(): number {
-    return this.unanswered.length;
+  get pendingCount(): number {
+    return this.pending.length;
   }
 
   /** Whether some bytes have not been written to the connection yet. */
@@ -137,7 +137,7 @@ export class KeySender {
         bytes += this.serialiseMore(this.large, this.large.payload);
         continue;
       }
-      const added = mayBegin && this.unansweredBytes < knobs.migrationWindowBytes ? this.addNext() : null;
+      const added = mayBegin && this.pendingBytes < knobs.migrationWindowBytes ? this.addNext() : null;
       if (added === null) {
         this.closeBatch();
         return false;
@@ -158,15 +158,15 @@ export class KeySender {
   }
 
   /** Removes and returns the command that the next reply belongs to; undefined when there is none. */
-  takeAnswered(): KeyInTransit | AbandonedLink | undefined {
-    const answered = this.unanswered.popFront();
-    if (answered instanceof KeyInTransit) this.unansweredBytes -= answered.sizeBytes;
-    return answered;
+  takeOldestPending(): KeyInTransit | AbandonedLink | undefined {
+    const replied = this.pending.popFront();
+    if (replied instanceof KeyInTransit) this.pendingBytes -= replied.sizeBytes;
+    return replied;
   }
 
   /** Sends a key once more, because it has changed since it was serialised. The value at the target is replaced. */
   sendChanged(key: string): void {
-    this.repeated.push({ key, replaces: true });
+    this.toResend.push({ key, replaces: true });
   }
 
   /** Sends a key whose payload the target has refused once more, in the other dialect. Returns false if none is left. */
@@ -174,31 +174,31 @@ export class KeySender {
     // Only hashes with expiring fields exist in both dialects.
     if (attempt?.extension !== 'field-expiry' || attempt.isSecond) return false;
     this.dialect = attempt.dialect === 'redis' ? 'valkey' : 'redis';
-    this.repeated.push({ key, replaces, secondDialect: this.dialect });
+    this.toResend.push({ key, replaces, secondDialect: this.dialect });
     return true;
   }
 
   /** Prepares for a new connection: all keys without a reply are sent again. */
   restart(): void {
-    const unanswered = this.takeUnanswered();
+    const pending = this.takeAllPending();
     while (this.outgoing.popFront() !== undefined);
-    this.unansweredBytes = 0;
+    this.pendingBytes = 0;
     this.killed = new Set();
-    for (const { hold } of unanswered) this.context.server.keyHolds.release(hold);
-    this.repeated = [...unanswered, ...this.repeated];
+    for (const { hold } of pending) this.context.server.keyHolds.release(hold);
+    this.toResend = [...pending, ...this.toResend];
   }
 
   /** Releases the keys that are still held here. */
   close(): void {
-    for (const { hold } of this.takeUnanswered()) this.context.server.keyHolds.release(hold);
+    for (const { hold } of this.takeAllPending()) this.context.server.keyHolds.release(hold);
   }
 
-  private takeUnanswered(): KeyInTransit[] {
+  private takeAllPending(): KeyInTransit[] {
     const keys: KeyInTransit[] = [];
-    for (let sent = this.unanswered.popFront(); sent !== undefined; sent = this.unanswered.popFront()) {
+    for (let sent = this.pending.popFront(); sent !== undefined; sent = this.pending.popFront()) {
       if (sent instanceof KeyInTransit) keys.push(sent);
     }
-    for (const { key } of keys) this.noteUnsettled(key);
+    for (const { key } of keys) this.markUnsettled(key);
     if (this.large !== null) keys.push(this.large);
     this.large = null;
     return keys;
@@ -208,16 +208,16 @@ export class KeySender {
   private addNext(): number | null {
     const { server, messages, dumps } = this.context;
     if (this.hasNoMoreKeys) return null;
-    const repeated = this.repeated.length > 0 ? this.repeated[0] : null;
-    const key = repeated === null ? this.keys[this.nextKey] : repeated.key;
-    const replaces = (repeated ?? this.request).replaces || this.targetCopies?.mayExist(key) === true;
+    const toResend = this.toResend.length > 0 ? this.toResend[0] : null;
+    const key = toResend === null ? this.keys[this.nextKey] : toResend.key;
+    const replaces = (toResend ?? this.request).replaces || this.targetCopies?.mayExist(key) === true;
     // A key that expires while it is held counts as sent.
     const entry = this.database.named(key).forPeek();
     const hold = server.keyHolds.hold(this.database, key, this.onReleased);
     if (hold === null) return null;
-    const isCounted = repeated !== null || this.nextKey === 0;
-    if (repeated === null) this.nextKey++;
-    else this.repeated.shift();
+    const isCounted = toResend !== null || this.nextKey === 0;
+    if (toResend === null) this.nextKey++;
+    else this.toResend.shift();
     if (this.request.removesCopies) return this.addRemoval(key, hold);
     if (!(isCounted ? entry : entry.forInspection()).exists) {
       if (this.targetCopies?.isPinned(key) === true) return this.addDeletion(key, hold);
@@ -226,9 +226,9 @@ export class KeySender {
     }
     this.closeAbandonedLinks();
     const extension = extensionOf(entry);
-    const dialect = repeated?.secondDialect ?? this.dialect;
+    const dialect = toResend?.secondDialect ?? this.dialect;
     const attempt =
-      extension === null ? null : { extension, dialect, isSecond: repeated?.secondDialect !== undefined };
+      extension === null ? null : { extension, dialect, isSecond: toResend?.secondDialect !== undefined };
     if (needsSteps(entry)) {
       const payload = new LargePayload(entry, this.context.dumpOptions(), dialect);
       this.large = new KeyInTransit(key, replaces, entry, hold, payload, attempt);
@@ -236,7 +236,7 @@ export class KeySender {
     }
     const sent = new KeyInTransit(key, replaces, entry, hold, null, attempt);
     const payloadBytes = dumps.prepare(entry, dialect);
-    this.noteSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
+    this.recordSent(sent, messages.add(key, this.timeToLiveMs(entry), replaces, dumps, payloadBytes));
     if (messages.isBatchFull) this.closeBatch();
     return sent.sizeBytes;
   }
@@ -252,13 +252,13 @@ export class KeySender {
   private addDeletion(key: string, hold: KeyHold): number {
     const command = deletionOf(
       key,
-      this.context.dumps.whole(new DetachedValue(TypeCode.String, this.database.keyspace.limits)),
+      this.context.dumps.complete(new DetachedValue(TypeCode.String, this.database.keyspace.limits)),
       this.request.removesCopies === true,
     );
     this.closeAbandonedLinks();
     this.closeBatch();
     this.outgoing.pushBack(command);
-    this.noteSent(new KeyInTransit(key, true, null, hold, null), command.length);
+    this.recordSent(new KeyInTransit(key, true, null, hold, null), command.length);
     return command.length;
   }
 
@@ -275,7 +275,7 @@ export class KeySender {
       this.killed.add(abandoned);
       this.closeBatch();
       this.outgoing.pushBack(encodeCommand(abandoned.killCommand));
-      this.unanswered.pushBack(abandoned);
+      this.pending.pushBack(abandoned);
     }
   }
 
@@ -295,7 +295,7 @@ export class KeySender {
     this.closeBatch();
     for (const piece of payload.pieces) this.outgoing.pushBack(piece);
     this.outgoing.pushBack(tailOf(replaces));
-    this.noteSent(sent, payload.sizeBytes);
+    this.recordSent(sent, payload.sizeBytes);
     return 0;
   }
 
@@ -303,10 +303,10 @@ export class KeySender {
     return expiresAtMs === null ? 0 : Math.max(1, expiresAtMs - this.context.server.keyspace.nowMs);
   }
 
-  private noteSent(sent: KeyInTransit, sizeBytes: number): void {
+  private recordSent(sent: KeyInTransit, sizeBytes: number): void {
     sent.sizeBytes = sizeBytes;
-    this.unanswered.pushBack(sent);
-    this.unansweredBytes += sizeBytes;
+    this.pending.pushBack(sent);
+    this.pendingBytes += sizeBytes;
     // With COPY the key stays here, so writers need not wait for the target's reply.
     if (this.request.copies) this.context.server.keyHolds.release(sent.hold);
   }

@@ -64,7 +64,7 @@ export class KeyTransfer implements LinkUser {
   }
 
   begin(): void {
-    this.noteProgress();
+    this.recordProgress();
     this.startTimer(this.request.timeoutMs);
     const { links } = this.context;
     const { host, port, removesCopies } = this.request;
@@ -100,12 +100,12 @@ export class KeyTransfer implements LinkUser {
   }
 
   onConnected(): void {
-    this.noteProgress();
+    this.recordProgress();
   }
 
   onReady(): void {
     this.isReady = true;
-    this.noteProgress();
+    this.recordProgress();
     this.pump();
   }
 
@@ -123,26 +123,26 @@ export class KeyTransfer implements LinkUser {
   onReplies(replies: readonly Reply[]): void {
     const { server } = this.context;
     server.beginTurn();
-    this.noteProgress();
+    this.recordProgress();
     const accepted: KeyInTransit[] = [];
     let hasUnexpectedReply = false;
     for (const reply of replies) {
-      const answered = this.sender.takeAnswered();
-      if (answered === undefined) {
+      const replied = this.sender.takeOldestPending();
+      if (replied === undefined) {
         hasUnexpectedReply = true;
         break;
       }
-      if (!(answered instanceof KeyInTransit)) {
-        this.noteKilled(answered, reply);
+      if (!(replied instanceof KeyInTransit)) {
+        this.recordKilled(replied, reply);
         continue;
       }
       if (reply instanceof ReplyError) {
-        this.noteRefused(answered, reply);
+        this.recordRefused(replied, reply);
         // A durable target has stored the key, and does not know whether its replicas have it.
-        if (reply.code === 'UNCONFIRMED') this.sender.noteUnsettled(answered.key);
-        server.keyHolds.release(answered.hold);
+        if (reply.code === 'UNCONFIRMED') this.sender.markUnsettled(replied.key);
+        server.keyHolds.release(replied.hold);
       } else {
-        accepted.push(answered);
+        accepted.push(replied);
       }
     }
     if (accepted.length > 0) this.hasAcknowledgement = true;
@@ -154,7 +154,7 @@ export class KeyTransfer implements LinkUser {
   }
 
   onDrain(): void {
-    this.noteProgress();
+    this.recordProgress();
     this.pump();
   }
 
@@ -164,7 +164,7 @@ export class KeyTransfer implements LinkUser {
     else this.end(isUnreachable ? CONNECTING_FAILED : this.failureText());
   }
 
-  private noteKilled(abandoned: AbandonedLink, reply: Reply): void {
+  private recordKilled(abandoned: AbandonedLink, reply: Reply): void {
     const { host, port, removesCopies } = this.request;
     // A failed CLIENT KILL fails the removal, because a connection that stays open could deliver a copy after its removal.
     if (removesCopies && reply instanceof ReplyError) this.refusal ??= reply;
@@ -173,7 +173,7 @@ export class KeyTransfer implements LinkUser {
   }
 
   /** The first refusal is the reply of MIGRATE, unless the key can be sent in another dialect. */
-  private noteRefused(sent: KeyInTransit, reply: ReplyError): void {
+  private recordRefused(sent: KeyInTransit, reply: ReplyError): void {
     const { sender, link } = this;
     const { key, attempt } = sent;
     if (attempt === null || !UNREADABLE_PAYLOAD.test(reply.message)) {
@@ -201,11 +201,11 @@ export class KeyTransfer implements LinkUser {
   private pump(): void {
     const { link, sender } = this;
     if (link === null || !this.isReady || this.isOver) return;
-    const hadUnanswered = sender.unansweredCount > 0;
+    const hadPending = sender.pendingCount > 0;
     const mayBegin = !this.isStopping && !this.areWritesPaused;
     const hasMore = !link.isCongested && sender.serialiseSlice(mayBegin);
     sender.writeTo(link);
-    if (!hadUnanswered && sender.unansweredCount > 0) this.noteProgress();
+    if (!hadPending && sender.pendingCount > 0) this.recordProgress();
     if (hasMore && !link.isCongested) this.schedule();
     this.endUnit();
     if (this.isDone) this.finish();
@@ -224,7 +224,7 @@ export class KeyTransfer implements LinkUser {
         if (found !== undefined || targetCopies?.isPinned(key) === true) this.sender.sendChanged(key);
         continue;
       }
-      targetCopies?.noteMoved(key);
+      targetCopies?.onKeyMoved(key);
       if (found === undefined) continue;
       found.remove();
       server.notifications.asMove(() => found.changed(DELETED));
@@ -259,7 +259,7 @@ export class KeyTransfer implements LinkUser {
   }
 
   private get isAwaitingTarget(): boolean {
-    return !this.isReady || this.sender.unansweredCount > 0 || this.sender.isSending;
+    return !this.isReady || this.sender.pendingCount > 0 || this.sender.isSending;
   }
 
   /** Calls {@link pump} after the server has served its clients. */
@@ -275,7 +275,7 @@ export class KeyTransfer implements LinkUser {
     });
   }
 
-  private noteProgress(): void {
+  private recordProgress(): void {
     this.lastProgressMs = this.context.server.platform.clock.monotonicMs();
   }
 
@@ -283,7 +283,7 @@ export class KeyTransfer implements LinkUser {
     const { server } = this.context;
     this.timer = server.platform.timers.after(delayMs, () => {
       const { timeoutMs } = this.request;
-      if (!this.isAwaitingTarget) this.noteProgress();
+      if (!this.isAwaitingTarget) this.recordProgress();
       const silentMs = server.platform.clock.monotonicMs() - this.lastProgressMs;
       if (silentMs < timeoutMs) {
         // At least 1 ms, because a timer cannot wait for a fraction of one.
@@ -307,15 +307,15 @@ export class KeyTransfer implements LinkUser {
   private retry(): void {
     const { request, context } = this;
     this.hasRetried = true;
-    this.noteAbandonedLink();
+    this.recordAbandonedLink();
     this.sender.restart();
-    this.noteProgress();
+    this.recordProgress();
     this.connectOver(context.links.open(request.host, request.port));
   }
 
   /** The target may still read the pending commands from the connection that is abandoned here. */
-  private noteAbandonedLink(): void {
-    if (this.link !== null && this.sender.unansweredCount > 0) this.context.links.abandoned.add(this.link);
+  private recordAbandonedLink(): void {
+    if (this.link !== null && this.sender.pendingCount > 0) this.context.links.abandoned.add(this.link);
   }
 
   private finish(): void {
@@ -341,10 +341,10 @@ export class KeyTransfer implements LinkUser {
     this.isOver = true;
     this.timer?.cancel();
     const { keyHolds, blocking } = this.context.server;
-    this.noteAbandonedLink();
+    this.recordAbandonedLink();
     this.sender.close();
     for (const { key, hold } of this.acknowledged) {
-      this.sender.noteUnsettled(key);
+      this.sender.markUnsettled(key);
       keyHolds.release(hold);
     }
     this.endUnit();

@@ -12,7 +12,7 @@ import type { Client } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
 import { migrateCommand } from './command.js';
 import { LinkCache } from './link-cache.js';
-import { credentialsOf } from './own-credentials.js';
+import { credentialsOf } from './peer-credentials.js';
 import { DEFAULT_TIMEOUT_MS, parseRequest, secretPositions, type MigrateRequest } from './request.js';
 import { RestoreMessages } from './restore-messages.js';
 import type { MigrationContext } from './key-sender.js';

@@ -3,7 +3,7 @@
  * payload only the beginning of the command is encoded here; the caller sends the pieces of the payload and then the tail.
  */
 import type { DumpEncoder } from '../persistence/rdb/dump-payload.js';
-import { writeLatin1 } from '../../base/resp/byte-ranges.js';
+import { writeLatin1 } from '../../base/resp/buffer-operations.js';
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import { writeHeader } from '../../base/resp/number-bytes.js';
 import { COPY_REMOVAL_TIME } from '../server/keys/target-copies.js';

@@ -169,7 +169,7 @@ export class TargetLink implements ConnectionHandler {
     const { replies, error } = this.parser.feed(chunk);
     let first = 0;
     if (this.isReauthenticating && replies.length > 0) this.reauthenticated(replies[first++]);
-    while (this.state === 'setup' && first < replies.length) this.answered(replies[first++]);
+    while (this.state === 'setup' && first < replies.length) this.replied(replies[first++]);
     if (error !== null) this.fail(false);
     if (first === replies.length) return;
     // An idle link got a reply without a command, so later replies could not be assigned to commands.
@@ -199,7 +199,7 @@ export class TargetLink implements ConnectionHandler {
     this.connection.write(Buffer.concat(this.setupCommands.map(({ args }) => encodeCommand(args))));
   }
 
-  private answered(reply: Reply): void {
+  private replied(reply: Reply): void {
     const command = this.setupCommands.shift();
     if (!(reply instanceof ReplyError)) command?.onAccepted(reply);
     else if (command?.isOptional !== true) this.refusal ??= reply;

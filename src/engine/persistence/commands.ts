@@ -73,24 +73,24 @@ function save({ saving, aof }: Persistence, { reply, server }: Client): void {
   if (!saving.isRunning && aof.rewrites.isRunning) aof.postponeRewrite();
   if (saving.isBusy) reply.error(IN_PROGRESS);
   else if (saving.save() === null) reply.ok();
-  else reply.error(obstacleText(saving) ?? 'ERR');
+  else reply.error(blockerText(saving) ?? 'ERR');
 }
 
-function obstacleText({ obstacle }: Persistence['saving']): string | null {
-  return obstacle === null ? null : `ERR Can't save: ${obstacle.message}`;
+function blockerText({ blocker }: Persistence['saving']): string | null {
+  return blocker === null ? null : `ERR Can't save: ${blocker.message}`;
 }
 
 function backgroundSave({ saving, aof }: Persistence, client: Client, args: readonly string[]): void {
   const { reply, server } = client;
-  const obstacle = obstacleText(saving);
+  const blocker = blockerText(saving);
   if (args.length === 2 && isWord(args[1], 'cancel')) {
     cancelSave(saving, client);
   } else if (args.length > 2 || (args.length === 2 && !isWord(args[1], 'schedule'))) {
     reply.error(SYNTAX_ERROR);
   } else if (server.persistenceStatus.isDatasetLost) {
     reply.error(`ERR ${DATASET_LOST}`);
-  } else if (obstacle !== null) {
-    reply.error(obstacle);
+  } else if (blocker !== null) {
+    reply.error(blocker);
   } else if (saving.isRunning) {
     reply.error(IN_PROGRESS);
   } else if (aof.rewrites.isRunning) {
@@ -156,7 +156,7 @@ function reload(persistence: Persistence, client: Client, args: readonly string[
   }
   const merges = words.includes('merge');
   const policy = merges ? 'replace' : words.includes('noflush') ? 'append' : 'flush';
-  if (snapshots.takeFunctions(loader.facts.functions, policy) !== null) {
+  if (snapshots.installFunctions(loader.facts.functions, policy) !== null) {
     reply.error('ERR Error trying to load the RDB dump, check server logs');
     return;
   }

@@ -1,7 +1,7 @@
 /** DUMP and RESTORE. */
 import { commandsWith } from '../commands/declaration.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../commands/error-texts.js';
-import { mayTake } from '../commands/memory-room.js';
+import { mayAllocate } from '../commands/memory-check.js';
 import { DELETED, keyEvent } from '../../data/keyspace/key-events.js';
 import { RdbInput } from '../../data/rdb/input.js';
 import { quoteBytes } from '../../base/resp/ascii.js';
@@ -25,7 +25,7 @@ import {
 
 export const RESTORED = keyEvent('Generic', 'restore');
 
-const LONGEST_SHOWN_KEY = 128;
+const MAX_SHOWN_KEY_LENGTH = 128;
 const RESTORE_SYNTAX =
   'key@0 ttl:integer serialized-value [REPLACE^3.0.0] [ABSTTL^5.0.0] [IDLETIME=seconds:integer^5.0.0] [FREQ=frequency:integer^5.0.0]';
 
@@ -106,7 +106,7 @@ function dump(
   };
   if (needsSteps(entry)) {
     // The payload may be copied once. A shared encoder would keep its buffer.
-    if (!mayTake(client, 2 * entry.sizeBytes)) return;
+    if (!mayAllocate(client, 2 * entry.sizeBytes)) return;
     const payload = DumpEncoder.encodeLarge(options, entry, dialect);
     return client.reply.bulkBuffer(payload, 0, payload.length, true);
   }
@@ -153,7 +153,7 @@ function restore(
   if (!decoded.ok) {
     if (decoded.problem === 'memory') return reply.error(DOES_NOT_FIT);
     if (decoded.problem === 'footer') return reply.error('ERR DUMP payload version or checksum are wrong');
-    const reason = `${decoded.reason} (key ${quoteBytes(request.text(1).slice(0, LONGEST_SHOWN_KEY))})`;
+    const reason = `${decoded.reason} (key ${quoteBytes(request.text(1).slice(0, MAX_SHOWN_KEY_LENGTH))})`;
     server.log.warning(`RESTORE: ${reason}`);
     return reply.error(`ERR Bad data format${decoded.problem === 'format' ? '' : `: ${reason}`}`);
   }
@@ -177,7 +177,7 @@ function restore(
     return reply.error(refusal);
   }
   reply.ok();
-  entry.renew(decoded.content, atMs);
+  entry.recreate(decoded.content, atMs);
   entry.access = markFor(options, config.values['maxmemory-policy'], keyspace.accessMark, keyspace.nowMs);
   entry.changed(RESTORED);
   propagateRestore(

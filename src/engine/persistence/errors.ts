@@ -2,7 +2,7 @@
 import { RdbError } from '../../data/rdb/errors.js';
 
 /** A snapshot file that cannot be loaded, with the reason and, for a corrupt file, the offset. */
-export class DatasetProblem extends Error {
+export class DatasetLoadError extends Error {
   override readonly name = 'DatasetProblem';
 
   constructor(

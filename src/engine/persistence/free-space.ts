@@ -8,7 +8,7 @@ export function followFreeSpace(server: Server, path: () => string): void {
   const { persistenceStatus: status, platform } = server;
   let readAtMs = -Infinity;
   server.cronTasks.push(() => {
-    const intervalMs = server.cronTimer.isResting ? IDLE_INTERVAL_MS : INTERVAL_MS;
+    const intervalMs = server.cronTimer.isIdle ? IDLE_INTERVAL_MS : INTERVAL_MS;
     if (!status.aofEnabled || server.steadyNowMs < readAtMs + intervalMs) return;
     readAtMs = Infinity;
     platform.disk.freeBytes?.(path(), (bytes) => {

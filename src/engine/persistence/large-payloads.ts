@@ -18,7 +18,7 @@ export function expansionCheckOf({ server, isTrusted }: Client): (bytes: number)
   let previousBytes = 0;
   return (bytes) => {
     const { process } = server.memory;
-    const fits = process.hasRoom(2 * bytes + previousBytes) && process.take(2 * bytes);
+    const fits = process.hasRoom(2 * bytes + previousBytes) && process.tryAllocate(2 * bytes);
     previousBytes = bytes;
     return fits || isTrusted;
   };
@@ -48,7 +48,9 @@ export class LargePayloads {
       this.readers.set(request, reader);
     }
     const { outcome } = reader;
-    return outcome === null ? { request, key: request.text(1), readOn: reader.readOn.bind(reader) } : null;
+    return outcome === null
+      ? { request, key: request.text(1), readSlice: reader.readSlice.bind(reader) }
+      : null;
   }
 
   /** Returns the value that was read for a command, or null if it was not read in advance. */

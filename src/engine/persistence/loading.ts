@@ -3,14 +3,14 @@
  * master's dataset is in this state, too.
  */
 
-import { DatasetProblem } from './errors.js';
+import { DatasetLoadError } from './errors.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
 import type { Gate } from '../server/dispatch/gates.js';
 import { GateRank } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { LoadingProgress } from '../server/persistence-status.js';
 import { Progress } from '../server/progress.js';
-import { LARGEST_BLOCK_BYTES } from './loading/file-blocks.js';
+import { MAX_BLOCK_BYTES } from './loading/file-blocks.js';
 import { FileLoad, loadFileSync } from './loading/file-load.js';
 import { KeyspaceLoader, type LoadOptions, type SnapshotFacts } from './loading/keyspace-loader.js';
 import type { Keyspace } from '../../data/keyspace/keyspace.js';
@@ -53,7 +53,7 @@ export class Loading {
     const { progress } = this;
     if (progress === null) return;
     progress.loadedBytes = bytes;
-    progress.pace.note(bytes, progress.totalBytes);
+    progress.pace.update(bytes, progress.totalBytes);
   }
 
   /** Ends the loading state. */
@@ -100,7 +100,7 @@ export class Loading {
   loadFile(
     path: string,
     dropsExpired: boolean,
-    done: (problem: DatasetProblem | null, facts: SnapshotFacts | null) => void,
+    done: (problem: DatasetLoadError | null, facts: SnapshotFacts | null) => void,
   ): FileLoad | null {
     const { server } = this;
     const { config, platform, keyspace } = server;
@@ -111,10 +111,10 @@ export class Loading {
       this.end();
       this.recordResult(loader);
       if (error === null) done(null, loader.facts);
-      else done(new DatasetProblem(path, error), null);
+      else done(new DatasetLoadError(path, error), null);
     };
     const blockBytes = config.values['loading-process-events-interval-bytes'];
-    const isSmall = sizeBytes <= Math.min(blockBytes, LARGEST_BLOCK_BYTES);
+    const isSmall = sizeBytes <= Math.min(blockBytes, MAX_BLOCK_BYTES);
     if (isSmall && config.values['key-load-delay'] === 0) {
       ended(attempt(() => loadFileSync(platform, loader, path)));
       return null;

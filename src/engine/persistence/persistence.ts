@@ -46,7 +46,7 @@ export class Persistence {
     this.replicaSnapshots = new ReplicaSnapshots(server, this.snapshots, this.saving);
     followFreeSpace(server, () => this.aof.path);
     server.payloadOf = (value) =>
-      new DumpEncoder({ compression: false }).whole(value, server.config.values['rdb-dialect']);
+      new DumpEncoder({ compression: false }).complete(value, server.config.values['rdb-dialect']);
     server.functionPayloads = {
       encode: encodeFunctionsPayload,
       decode: (payload, mayExpand) => {
@@ -81,8 +81,8 @@ export class Persistence {
 
   /** Whether all data have been written to disk so far. An AOF that could not be restarted does not cause writes to be refused. */
   get worksOnDisk(): boolean {
-    const { config, logStall } = this.server;
-    return !this.refusesWrites && !logStall.isOverdue && (!config.values.appendonly || this.aof.isComplete);
+    const { config, fsyncStall } = this.server;
+    return !this.refusesWrites && !fsyncStall.isOverdue && (!config.values.appendonly || this.aof.isComplete);
   }
 
   /** A member of a durable group always needs its replication position, to show which acknowledged writes it has. */
@@ -125,16 +125,16 @@ export class Persistence {
     const { administration, config, role } = this.server;
     const { unloaded } = this.aof;
     if (administration !== null && (role === 'replica' || config.values['cluster-enabled'])) return false;
-    return unloaded.isGuarded && !unloaded.hasLog && unloaded.hasSnapshot;
+    return unloaded.isGuarded && !unloaded.hasAof && unloaded.hasSnapshot;
   }
 
   private warnOfUnusedLog(): void {
     const { unloaded, path } = this.aof;
-    if (!unloaded.isGuarded || !unloaded.hasLog || this.locks.isHeldByOther('appenddirname')) return;
+    if (!unloaded.isGuarded || !unloaded.hasAof || this.locks.isHeldByOther('appenddirname')) return;
     this.server.log.warning(
       `The AOF in ${path} is not loaded, because appendonly is no. If it has your data, restart with appendonly yes.`,
     );
-    unloaded.noteLogUnused();
+    unloaded.markAofUnused();
   }
 
   private loadSnapshot(done: (problem: string | null, facts: SnapshotFacts | null) => void): void {
@@ -150,7 +150,7 @@ export class Persistence {
         done(problem?.logText ?? null, null);
         return;
       }
-      const functionProblem = snapshots.takeFunctions(facts.functions);
+      const functionProblem = snapshots.installFunctions(facts.functions);
       if (functionProblem !== null) {
         done(functionProblem, null);
         return;

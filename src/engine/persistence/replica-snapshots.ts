@@ -58,8 +58,8 @@ export class ReplicaSnapshots {
   }
 
   /** As {@link Snapshots.preferredVersion}. */
-  get ownVersion(): WritableRdbVersion {
-    return this.snapshots.ownVersion;
+  get preferredVersion(): WritableRdbVersion {
+    return this.snapshots.preferredVersion;
   }
 
   /** As {@link Snapshots.versionFor}. */

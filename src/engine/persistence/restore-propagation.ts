@@ -59,7 +59,7 @@ function oldestPayload(
   const body = request.buffer.subarray(request.startOf(3), request.endOf(3) - FOOTER_BYTES);
   // These types have the same bytes in all versions from 10 on.
   if ((body[0] as ValueTypeCode) <= ValueTypeCode.Stream2) return withFooter(body, version);
-  return new DumpEncoder({ version, compression: server.config.values.rdbcompression }).whole(entry);
+  return new DumpEncoder({ version, compression: server.config.values.rdbcompression }).complete(entry);
 }
 
 function propagateCommands(client: Client, entry: Entry): void {

@@ -8,7 +8,7 @@ import { GateRank, needsDisk, type Gate } from '../server/dispatch/gates.js';
 import type { Server } from '../server/server.js';
 import type { ShutdownOptions } from '../server/shutdown.js';
 import { DATASET_LOST } from './dataset-loss.js';
-import { dueSave, type DueSave } from './due-save.js';
+import { dueSave, type DueSave } from './save-trigger.js';
 import type { Snapshots } from './snapshots.js';
 import type { StreamPosition } from './snapshot/snapshot-frame.js';
 import { SnapshotFile, SynchronousSnapshotFile, type SnapshotTarget } from './snapshot/snapshot-file.js';
@@ -87,7 +87,7 @@ export class Saving {
   }
 
   /** The data that the file's RDB dialect cannot hold; null without such data. */
-  get obstacle(): UnwritableData | null {
+  get blocker(): UnwritableData | null {
     const version = this.snapshots.fileVersion;
     return version instanceof UnwritableData ? version : null;
   }
@@ -97,10 +97,10 @@ export class Saving {
     const { server, snapshots } = this;
     const { processes } = server.platform;
     if (server.persistenceStatus.isDatasetLost) return new Error(DATASET_LOST);
-    const version = snapshots.ownVersion;
+    const version = snapshots.preferredVersion;
     // Inside a transaction the dataset has writes that are not in the replication stream yet, so it corresponds to no stream position.
     const frame = snapshots.newFileFrame(version, server.propagation.isEmpty ? position : null);
-    const file = new SynchronousSnapshotFile(this.target(this.obstacle), frame);
+    const file = new SynchronousSnapshotFile(this.target(this.blocker), frame);
     if (file.error === null) {
       const walk = snapshots.begin(file, version);
       walk.runToEnd((ms) => processes.blockingSleep(ms));
@@ -126,14 +126,14 @@ export class Saving {
     forReplicas: SnapshotFormat | null = null,
   ): SnapshotWalk {
     const { server, snapshots } = this;
-    const version = forReplicas?.version ?? snapshots.ownVersion;
+    const version = forReplicas?.version ?? snapshots.preferredVersion;
     const { log, persistenceStatus: status, keyspace } = server;
     this.isScheduled = false;
     const startedAtMs = server.steadyClock.nowMs();
     this.lastAttemptAtMs = startedAtMs;
     const file: SnapshotFile = new SnapshotFile(
       server.platform,
-      this.target(forReplicas === null ? this.obstacle : null),
+      this.target(forReplicas === null ? this.blocker : null),
       snapshots.newFileFrame(version, position),
       server.config.values['rdb-save-incremental-fsync'],
       {
@@ -274,9 +274,9 @@ export class Saving {
   }
 
   /** With a blocker the save fails like one whose file cannot be created. */
-  private target(obstacle: UnwritableData | null): SnapshotTarget {
+  private target(blocker: UnwritableData | null): SnapshotTarget {
     const createTemporary = (): TemporaryFile => {
-      if (obstacle !== null) throw obstacle;
+      if (blocker !== null) throw blocker;
       this.locks.acquire('dbfilename');
       return this.temporaries.create('snapshot');
     };

@@ -34,7 +34,7 @@ export class Snapshots {
    */
   filePosition: () => StreamPosition | null = () => null;
   /** Functions that return the auxiliary fields for state that travels with the dataset, by field name. An empty field is left out. */
-  readonly ownFields = new Map<string, () => string>();
+  readonly auxFields = new Map<string, () => string>();
   /** Returns the commands that represent the auxiliary fields in an AOF base of commands. */
   baseCommands: () => readonly (readonly string[])[] = () => [];
   /** Called whenever a snapshot has begun. */
@@ -69,7 +69,7 @@ export class Snapshots {
    * Installs the function libraries of a loaded snapshot: in place of the current ones, or in addition to them. Returns the problem with
    * them, or null.
    */
-  takeFunctions(sources: readonly string[], policy: RestorePolicy = 'flush'): string | null {
+  installFunctions(sources: readonly string[], policy: RestorePolicy = 'flush'): string | null {
     const { server } = this;
     if (server.functions === null) {
       this.keptFunctions = sources;
@@ -117,7 +117,7 @@ export class Snapshots {
   }
 
   /** A version that can hold the current dataset: that of the snapshot file, if possible. */
-  get ownVersion(): WritableRdbVersion {
+  get preferredVersion(): WritableRdbVersion {
     const version = this.fileVersion;
     return version instanceof UnwritableData ? NEWEST_REDIS_VERSION : version;
   }
@@ -139,7 +139,7 @@ export class Snapshots {
     });
     const memberId = server.administration?.memberId;
     if (purpose === 'file' && memberId !== undefined) aux.push([BY_MEMBER_FIELD, memberId]);
-    for (const [name, read] of this.ownFields) {
+    for (const [name, read] of this.auxFields) {
       const value = read();
       if (value !== '') aux.push([name, value]);
     }

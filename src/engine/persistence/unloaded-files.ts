@@ -5,7 +5,7 @@
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import type { Server } from '../server/server.js';
-import type { LogDirectory } from './aof/log-directory.js';
+import type { AofDirectory } from './aof/aof-directory.js';
 
 const MAX_KEPT = 3;
 const MARKER_TEXT =
@@ -17,14 +17,14 @@ const EMPTY_BASE_BYTES = 256;
 export class UnloadedFiles {
   constructor(
     private readonly server: Server,
-    private readonly directory: LogDirectory,
+    private readonly directory: AofDirectory,
   ) {}
 
   get isGuarded(): boolean {
     return this.server.config.values['data-loss-guards'];
   }
 
-  get hasLog(): boolean {
+  get hasAof(): boolean {
     const { directory } = this;
     return this.isFile(directory.manifestPath) || this.isFile(directory.inDataDirectory(directory.baseName));
   }
@@ -36,15 +36,15 @@ export class UnloadedFiles {
   /** The reason why a start must not treat the files of an AOF without a manifest as an empty AOF; null if they may be set aside. */
   get lostManifestProblem(): string | null {
     const { directory } = this;
-    if (!this.isGuarded || this.hasLog) return null;
-    const { logFiles } = this;
+    if (!this.isGuarded || this.hasAof) return null;
+    const { aofFiles } = this;
     const showsWrites = (name: string): boolean => {
-      if (name.endsWith('.watermark')) return logFiles.length > 1;
+      if (name.endsWith('.watermark')) return aofFiles.length > 1;
       // A crash while the AOF is first written from the snapshot leaves such files too.
       const emptyBytes = name.endsWith('.incr.aof') ? 0 : EMPTY_BASE_BYTES;
       return !this.hasSnapshot && (directory.sizeOf(bytesFromText(name)) ?? 0) > emptyBytes;
     };
-    if (!logFiles.some(showsWrites)) return null;
+    if (!aofFiles.some(showsWrites)) return null;
     return (
       `${directory.path} has the files of an AOF, but ${directory.manifestPath} is missing. ` +
       'Restore the manifest, or move that directory away to start without its data.'
@@ -52,8 +52,8 @@ export class UnloadedFiles {
   }
 
   /** Records that the server runs without the AOF that is on its disk. */
-  noteLogUnused(): void {
-    if (!this.isGuarded || !this.hasLog) return;
+  markAofUnused(): void {
+    if (!this.isGuarded || !this.hasAof) return;
     const { platform, log } = this.server;
     try {
       // The next save syncs this directory.
@@ -64,7 +64,7 @@ export class UnloadedFiles {
   }
 
   /** Records that the AOF has the whole dataset again. If a power failure undoes this, a snapshot is only kept needlessly. */
-  noteLogUsed(): void {
+  markAofUsed(): void {
     const { platform, log } = this.server;
     try {
       if (this.isFile(this.markerPath)) platform.disk.unlinkSync(this.markerPath);
@@ -74,7 +74,7 @@ export class UnloadedFiles {
   }
 
   /** Called before the AOF is loaded, because the next save replaces the snapshot. @throws the system's error */
-  keepSnapshot(): void {
+  setAsideSnapshot(): void {
     if (this.isGuarded && this.isFile(this.markerPath) && this.hasSnapshot) {
       const name = textFromBytes(this.server.config.values.dbfilename);
       const path = this.nextPath(this.directory.inDataDirectory(''), `${name}.unloaded-`);
@@ -83,16 +83,16 @@ export class UnloadedFiles {
         `This server has run without its AOF, so ${name} may have writes that the AOF lacks. The AOF is loaded, and the snapshot is kept in ${path}.`,
       );
     }
-    this.noteLogUsed();
+    this.markAofUsed();
   }
 
   /** Called before a server that has not loaded its AOF writes another one. @throws the system's error */
-  keepLog(): void {
+  setAsideAof(): void {
     if (!this.isGuarded) return;
     const { directory, server } = this;
     const { disk } = server.platform;
     const baseName = textFromBytes(directory.baseName);
-    const names = this.logFiles;
+    const names = this.aofFiles;
     if (names.length === 0) return;
     const path = this.nextPath(`${directory.path}/`, `${baseName}.unloaded-`);
     disk.makeDirectorySync(path);
@@ -106,7 +106,7 @@ export class UnloadedFiles {
    * The AOF's files in a safe order of removal, so that no start finds the watermark without the manifest, or the manifest without its
    * files.
    */
-  private get logFiles(): string[] {
+  private get aofFiles(): string[] {
     const { directory, server } = this;
     const { disk } = server.platform;
     if (disk.statusSync(directory.path)?.isDirectory !== true) return [];

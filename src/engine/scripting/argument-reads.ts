@@ -127,9 +127,9 @@ class ReadFinder {
         this.readsAll ||= !HARMLESS_GLOBALS.has(expression.name);
         return;
       case 'local':
-        return this.noteRead(this.holders.get(expression.variable));
+        return this.recordRead(this.holders.get(expression.variable));
       case 'index':
-        if (this.isList(expression.object)) this.noteRead(expression.key);
+        if (this.isList(expression.object)) this.recordRead(expression.key);
         else this.visit(expression.object);
         return this.visit(expression.key);
       case 'call':
@@ -169,7 +169,7 @@ class ReadFinder {
     else if (expression.kind !== 'local' || !this.holders.has(expression.variable)) this.visit(expression);
   }
 
-  private noteRead(index: Expression | undefined): void {
+  private recordRead(index: Expression | undefined): void {
     if (index?.kind === 'constant' && typeof index.value === 'number') this.reads.add(index.value);
     else this.readsAll ||= index !== undefined;
   }

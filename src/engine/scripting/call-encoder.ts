@@ -2,11 +2,11 @@
  * Makes requests of the arguments of redis.call. Copying characters out of strings costs more than many commands do. Most
  * arguments are constants or the same keys as in the last call from the same place in the script, so only the others are written.
  */
-import { allocateBytes, NO_BYTES, writeLatin1 } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES, writeLatin1 } from '../../base/resp/buffer-operations.js';
 import {
   integerLength,
-  LONGEST_FORMATTED_DOUBLE,
-  LONGEST_HEADER_BYTES,
+  MAX_FORMATTED_DOUBLE_LENGTH,
+  MAX_HEADER_BYTES,
   writeHeader,
   writeInteger,
   writeLineEnd,
@@ -29,21 +29,21 @@ const FRAME_BYTES = '$536870912\r\n\r\n'.length;
  * cache lines.
  */
 const REMEMBERED_CALL_BYTES = 1088;
-const MOST_REMEMBERED_CALLS = 512;
+const MAX_REMEMBERED_CALLS = 512;
 /** Calls share buffers, because the objects of each buffer are further cache misses. */
 const CALLS_PER_PAGE = 32;
 /** One argument for each bit of a positive V8 small integer. */
-const MOST_COMPARED_WORDS = 30;
+const MAX_COMPARED_ARGS = 30;
 /** An argument that has changed will probably change again, so it is not compared for up to this many calls. */
 const UNCOMPARED_CALLS = 64;
 
 /** The maximum size of the request for these values, or -1 if one is neither a string nor a number. */
-export function mostCallBytes(values: readonly LuaValue[], from: number, count: number): number {
-  let bytes = LONGEST_HEADER_BYTES + count * FRAME_BYTES;
+export function maxCallBytes(values: readonly LuaValue[], from: number, count: number): number {
+  let bytes = MAX_HEADER_BYTES + count * FRAME_BYTES;
   for (let i = from; i < from + count; i++) {
     const value = values[i];
     if (typeof value === 'string') bytes += value.length;
-    else if (typeof value === 'number') bytes += LONGEST_FORMATTED_DOUBLE;
+    else if (typeof value === 'number') bytes += MAX_FORMATTED_DOUBLE_LENGTH;
     else if (value instanceof ForwardedArgument) bytes += value.bytes.length;
     else return -1;
   }
@@ -56,7 +56,7 @@ export class EncodedCall {
   /** The entry for the first argument in the table of commands. Commands are renamed only at the start. */
   named: Command | undefined = undefined;
   /** The first arguments in the buffer, unless their bits in {@link changing} are set. */
-  private readonly words = noValues();
+  private readonly args = noValues();
   private changing = 0;
   private calls = 0;
 
@@ -64,24 +64,24 @@ export class EncodedCall {
   constructor(
     readonly buffer: Buffer,
     private readonly start: number,
-    private readonly comparedWords: number,
+    private readonly comparedArgs: number,
   ) {}
 
   /** Returns false if the name is known to be that of the last call. */
   write(values: readonly LuaValue[], from: number, count: number): boolean {
-    const { request, buffer, start, words, comparedWords } = this;
+    const { request, buffer, start, args, comparedArgs } = this;
     // An argument of another length moves all that follow.
     let isInPlace = request.count === count;
     let at = isInPlace ? start : writeHeader(buffer, start, ASTERISK, count);
     const remembers = !isInPlace || ++this.calls === UNCOMPARED_CALLS;
-    let changing = isInPlace && comparedWords > 0 ? this.changing : -1;
+    let changing = isInPlace && comparedArgs > 0 ? this.changing : -1;
     for (let index = 0; index < count; index++) {
       const value = values[from + index];
-      if (index < comparedWords && (changing & (1 << index)) === 0) {
-        if (!isSameWord(value, words[index])) changing |= 1 << index;
+      if (index < comparedArgs && (changing & (1 << index)) === 0) {
+        if (!isSameArg(value, args[index])) changing |= 1 << index;
         else if (isInPlace) continue;
       }
-      const word = typeof value === 'string' ? value : wordOf(value as number | ForwardedArgument);
+      const word = typeof value === 'string' ? value : argOf(value as number | ForwardedArgument);
       const length = typeof word === 'number' ? integerLength(word) : word.length;
       if (isInPlace && length !== request.lengthOf(index)) {
         isInPlace = false;
@@ -102,19 +102,19 @@ export class EncodedCall {
     }
     request.setCommand(buffer, start, isInPlace ? request.end : at, count);
     this.changing = changing;
-    if (remembers) this.remember(values, from, Math.min(count, comparedWords));
+    if (remembers) this.remember(values, from, Math.min(count, comparedArgs));
     return (changing & 1) !== 0;
   }
 
   private remember(values: readonly LuaValue[], from: number, count: number): void {
-    for (let index = 0; index < count; index++) this.words[index] = values[from + index];
+    for (let index = 0; index < count; index++) this.args[index] = values[from + index];
     this.changing = this.calls = 0;
   }
 }
 
 export class CallEncoder {
   /** The cached calls, by call site. */
-  private readonly remembered = new Array<EncodedCall | null>(MOST_REMEMBERED_CALLS).fill(null);
+  private readonly remembered = new Array<EncodedCall | null>(MAX_REMEMBERED_CALLS).fill(null);
   private page = NO_BYTES;
   private pageUsedBytes = 0;
   /** For calls that are not remembered. */
@@ -136,14 +136,14 @@ export class CallEncoder {
     values: readonly LuaValue[],
     from: number,
     count: number,
-    mostBytes: number,
+    maxBytes: number,
     site: number,
   ): EncodedCall {
-    if (mostBytes >= this.memory.minSharedBytes) return this.encodeLarge(values, from, count, mostBytes);
+    if (maxBytes >= this.memory.minSharedBytes) return this.encodeLarge(values, from, count, maxBytes);
     const call =
-      mostBytes <= REMEMBERED_CALL_BYTES
-        ? (this.remembered[site % MOST_REMEMBERED_CALLS] ??= this.newCall())
-        : this.otherFor(mostBytes);
+      maxBytes <= REMEMBERED_CALL_BYTES
+        ? (this.remembered[site % MAX_REMEMBERED_CALLS] ??= this.newCall())
+        : this.otherFor(maxBytes);
     if (call.write(values, from, count)) call.named = this.commands.findRequested(call.request);
     return call;
   }
@@ -161,10 +161,10 @@ export class CallEncoder {
     values: readonly LuaValue[],
     from: number,
     count: number,
-    mostBytes: number,
+    maxBytes: number,
   ): EncodedCall {
     this.clear();
-    const shared = SharedBuffer.allocate(this.memory, mostBytes);
+    const shared = SharedBuffer.allocate(this.memory, maxBytes);
     const call = new EncodedCall(shared.bytes, 0, 0);
     this.large = { call, shared };
     call.write(values, from, count);
@@ -180,24 +180,23 @@ export class CallEncoder {
     }
     const start = this.pageUsedBytes;
     this.pageUsedBytes += REMEMBERED_CALL_BYTES;
-    return new EncodedCall(this.page, start, MOST_COMPARED_WORDS);
+    return new EncodedCall(this.page, start, MAX_COMPARED_ARGS);
   }
 
-  private otherFor(mostBytes: number): EncodedCall {
-    if (mostBytes > this.other.buffer.length)
-      this.other = new EncodedCall(allocateBytes(2 * mostBytes), 0, 0);
+  private otherFor(maxBytes: number): EncodedCall {
+    if (maxBytes > this.other.buffer.length) this.other = new EncodedCall(allocateBytes(2 * maxBytes), 0, 0);
     return this.other;
   }
 }
 
 /** V8 compares without a call only where it has seen a single type. */
-function isSameWord(value: LuaValue, other: LuaValue): boolean {
+function isSameArg(value: LuaValue, other: LuaValue): boolean {
   if (typeof value === 'string') return typeof other === 'string' && value === other;
   return typeof other === 'number' && value === other;
 }
 
 /** A safe integer is written without a string. The addition turns -0 into 0. */
-function wordOf(value: number | ForwardedArgument): string | number | Buffer {
+function argOf(value: number | ForwardedArgument): string | number | Buffer {
   if (typeof value !== 'number') return value.bytes;
   return Number.isSafeInteger(value) ? value + 0 : argumentBytes(value)!;
 }

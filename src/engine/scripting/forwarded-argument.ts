@@ -2,7 +2,7 @@
  * A large argument that its script can only measure, or pass to `redis.call`. It stays in the request. As a string it would take new memory
  * outside of V8's heap, and each 64 MiB of that start a full collection.
  */
-import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { Userdata } from './lua/value.js';
 
 export class ForwardedArgument extends Userdata {

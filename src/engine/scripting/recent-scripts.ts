@@ -2,7 +2,7 @@
  * Finds a script that was used before by the bytes of an argument: its source or its SHA-1. A hit needs no string and no
  * SHA-1. Each slot holds one script, so a miss does not mean that the script is unknown.
  */
-import { equalBytes, viewOf } from '../../base/resp/byte-ranges.js';
+import { equalBytes, viewOf } from '../../base/resp/buffer-operations.js';
 import type { Request } from '../../base/resp/request.js';
 
 const SLOT_BITS = 10;

@@ -1,7 +1,7 @@
 /** `redis.*`: the functions through which scripts use the server. Each function works for the script that is running. */
 import { withoutLineBreaks } from '../../base/resp/ascii.js';
 import type { Audience } from '../server/dispatch/propagation.js';
-import { mostCallBytes } from './call-encoder.js';
+import { maxCallBytes } from './call-encoder.js';
 import type { ScriptEngine } from './script-engine.js';
 import { LuaError } from './lua/error.js';
 import { InPlaceFunction } from './lua/function.js';
@@ -129,11 +129,11 @@ function callForReply(
   if (count === 0) {
     return errorTable(machine, 'ERR Please specify at least one argument for this redis lib call');
   }
-  const mostBytes = mostCallBytes(values, from, count);
-  if (mostBytes < 0)
+  const maxBytes = maxCallBytes(values, from, count);
+  if (maxBytes < 0)
     return errorTable(machine, 'ERR Lua redis lib command arguments must be strings or integers');
   machine.checkAllocations();
-  const reply = running.call(values, from, count, mostBytes);
+  const reply = running.call(values, from, count, maxBytes);
   machine.checkAllocations();
   return reply;
 }

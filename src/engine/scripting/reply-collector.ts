@@ -6,8 +6,8 @@ import { withoutLineBreaks } from '../../base/resp/ascii.js';
 import { OutputBuffer, type ChunkPool } from '../../base/resp/output-buffer.js';
 import { integerIn } from '../../base/resp/number-bytes.js';
 import { formatDouble } from '../../base/resp/numbers.js';
-import { sliceBytes } from '../../base/resp/short-bytes.js';
-import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../../base/resp/string-limits.js';
+import { sliceBytes } from '../../base/resp/bytes-to-string.js';
+import { MAX_STRING_BYTES, STRING_TOO_LONG } from '../../base/resp/string-limits.js';
 import type { Heap } from './lua/heap.js';
 import { STRING_BYTES } from './lua/strings.js';
 import { LuaTable } from './lua/table.js';
@@ -16,7 +16,7 @@ import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 
 const LINE_FEED = 10;
 /** A longer array grows with its elements, so that the memory limit can stop it. */
-const MOST_PREALLOCATED_ELEMENTS = 1024;
+const MAX_PREALLOCATED_ELEMENTS = 1024;
 
 /** An array, map, set or attribute that does not have all of its elements yet. */
 interface Container {
@@ -82,7 +82,7 @@ export class ReplyCollector extends OutputBuffer {
   }
 
   override bulkBuffer(bytes: Buffer, start = 0, end = bytes.length): void {
-    if (end - start > LONGEST_STRING_BYTES) this.error(STRING_TOO_LONG);
+    if (end - start > MAX_STRING_BYTES) this.error(STRING_TOO_LONG);
     else {
       // The string is counted before it is made, because it may be too long for the memory.
       this.heap.allocatedBytes += STRING_BYTES + end - start;
@@ -140,7 +140,7 @@ export class ReplyCollector extends OutputBuffer {
   }
 
   override arrayHeader(count: number): void {
-    const isList = this.protocol === 2 && count > 0 && count <= MOST_PREALLOCATED_ELEMENTS;
+    const isList = this.protocol === 2 && count > 0 && count <= MAX_PREALLOCATED_ELEMENTS;
     const table = new LuaTable(this.heap, new Array<LuaValue>(isList ? count : 0));
     this.open(isList ? 'list' : 'array', table, table, count);
   }

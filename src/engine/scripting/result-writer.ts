@@ -26,8 +26,8 @@ export function writeResult(
 }
 
 function writeInteger(reply: ReplySink, value: number): void {
-  const whole = Math.trunc(value);
-  if (Number.isSafeInteger(whole)) reply.integer(whole === 0 ? 0 : whole);
+  const truncated = Math.trunc(value);
+  if (Number.isSafeInteger(truncated)) reply.integer(truncated === 0 ? 0 : truncated);
   else reply.bigInteger(toInt64(value));
 }
 

@@ -27,8 +27,8 @@ export interface CachedScript {
 /** The estimated memory of a cached script without its source and its code. */
 const SCRIPT_OVERHEAD_BYTES = 200;
 /** The memory for scripts of EVAL, and its shares of `maxmemory` and of the process's limit where those are small. */
-const MOST_EVICTABLE_BYTES = 64 * 1024 * 1024;
-const LEAST_EVICTABLE_BYTES = 8 * 1024 * 1024;
+const MAX_EVICTABLE_BYTES = 64 * 1024 * 1024;
+const MIN_EVICTABLE_BYTES = 8 * 1024 * 1024;
 const MAXMEMORY_SHARE = 1 / 4;
 const PROCESS_SHARE = 1 / 16;
 /** Redis and Valkey keep this many scripts of EVAL, whatever their size. Here they must fit those shares. */
@@ -109,7 +109,7 @@ export class ScriptCache implements ReleasableMemory {
     const fits = (share: number): boolean =>
       this.evictableBytes <=
       share *
-        (this.evictable.size > MIN_KEPT_SCRIPTS ? Math.min(MOST_EVICTABLE_BYTES, shareBytes) : shareBytes);
+        (this.evictable.size > MIN_KEPT_SCRIPTS ? Math.min(MAX_EVICTABLE_BYTES, shareBytes) : shareBytes);
     if (!fits(1)) this.evictUntil(() => fits(1 - EVICTED_SHARE));
   }
 
@@ -140,7 +140,7 @@ export class ScriptCache implements ReleasableMemory {
       maxmemory === 0 ? Infinity : maxmemory * MAXMEMORY_SHARE,
       memory.process.limitBytes * PROCESS_SHARE,
     );
-    return Math.max(LEAST_EVICTABLE_BYTES, shareBytes);
+    return Math.max(MIN_EVICTABLE_BYTES, shareBytes);
   }
 
   private loadSource(source: string): CachedScript | string {

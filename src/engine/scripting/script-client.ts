@@ -65,7 +65,7 @@ export class ScriptClient implements Undoer {
     this.guard =
       rules === null || rules.hasAllKeysOf(ALL_SLOTS)
         ? null
-        : new ShardGuard(caller, rules, run.parts.origin, this);
+        : new ShardGuard(caller, rules, run.options.origin, this);
     client.caller = caller;
     client.tracking = caller.tracking;
     client.user = caller.user;
@@ -93,15 +93,9 @@ export class ScriptClient implements Undoer {
    * Runs a command of a script and returns its reply, which may be an error. The command's arguments are `count` values from `values[from]`
    * on, and its request takes at most `maxBytes`.
    */
-  call(
-    run: ScriptRun,
-    values: readonly LuaValue[],
-    from: number,
-    count: number,
-    mostBytes: number,
-  ): LuaValue {
+  call(run: ScriptRun, values: readonly LuaValue[], from: number, count: number, maxBytes: number): LuaValue {
     const { client, collector, server } = this;
-    if (!this.hasRoomFor(mostBytes)) {
+    if (!this.hasRoomFor(maxBytes)) {
       server.statistics.countError(DOES_NOT_FIT);
       collector.error(DOES_NOT_FIT);
       return collector.takeValue();
@@ -110,8 +104,8 @@ export class ScriptClient implements Undoer {
       values,
       from,
       count,
-      mostBytes,
-      run.parts.engine.machine.callSite,
+      maxBytes,
+      run.options.engine.machine.callSite,
     );
     const command = named?.calledBy(request);
     const refusal = this.refusal(run, command, request);
@@ -119,7 +113,7 @@ export class ScriptClient implements Undoer {
       if (command !== undefined) command.rejectedCalls++;
       const text = refusal ?? 'ERR Unknown Redis command called from script';
       server.statistics.countError(text);
-      run.client.replay?.noteScriptError(command ?? null, text);
+      run.client.replay?.recordScriptError(command ?? null, text);
       collector.error(text);
       return collector.takeValue();
     }
@@ -130,11 +124,11 @@ export class ScriptClient implements Undoer {
     return collector.takeValue();
   }
 
-  repair(words: readonly string[]): boolean {
-    const command = this.server.commands.findFull(words[0].toLowerCase());
+  repair(args: readonly string[]): boolean {
+    const command = this.server.commands.findFull(args[0].toLowerCase());
     if (command === undefined) return false;
     this.server.propagation.audience = 'all';
-    this.execute(command, requestOf(words));
+    this.execute(command, requestOf(args));
     const reply = this.collector.takeValue();
     return !(reply instanceof LuaTable && reply.getString('err') !== undefined);
   }
@@ -157,7 +151,7 @@ export class ScriptClient implements Undoer {
       const denial = server.acl.denialFor(caller, command, request, 'lua', this.databaseIndex);
       if (denial !== null) return denial.replace(/^NOPERM /, 'NOPERM ACL failure in script: ');
     }
-    if ((command.isWrite || command.mayReplicate) && run.parts.isReadOnly) {
+    if ((command.isWrite || command.mayReplicate) && run.options.isReadOnly) {
       return 'ERR Write commands are not allowed from read-only scripts.';
     }
     if (!server.gates.isEmpty && !caller.isTrusted) {
@@ -171,7 +165,7 @@ export class ScriptClient implements Undoer {
     const error =
       foreign === null ? guard.admit(command, request) : guard.onForeignKeys(command, request, foreign);
     if (error === null) return foreign;
-    const { machine } = run.parts.engine;
+    const { machine } = run.options.engine;
     command.rejectedCalls++;
     const value = new LuaTable(machine.heap);
     value.set('err', error);
@@ -182,7 +176,9 @@ export class ScriptClient implements Undoer {
   /** A script can name one long string thousands of times. The value and the propagation copy the request. */
   private hasRoomFor(bytes: number): boolean {
     return (
-      bytes <= SHORT_REQUEST_BYTES || this.server.memory.process.take(3 * bytes) || this.client.isTrusted
+      bytes <= SHORT_REQUEST_BYTES ||
+      this.server.memory.process.tryAllocate(3 * bytes) ||
+      this.client.isTrusted
     );
   }
 
@@ -200,14 +196,14 @@ export class ScriptClient implements Undoer {
 
 /** The effect of a gate on a script; see `Gates.refusalInScript`. */
 function rulingOf(run: ScriptRun, rank: GateRank, command: Command): 'ignore' | string | null {
-  const { flags, isOutOfMemory } = run.parts;
+  const { flags, isOutOfMemory } = run.options;
   switch (rank) {
     // The call of the script has passed these gates. The slot rules check the keys of each command.
     case GateRank.Admission:
     case GateRank.Cluster:
     case GateRank.Redirect:
     case GateRank.Loading:
-    case GateRank.StalledLog:
+    case GateRank.StalledFsync:
     case GateRank.Busy:
       return 'ignore';
     case GateRank.OutOfMemory:

@@ -1,6 +1,6 @@
 /** SCRIPT: manages the cache of scripts and ends a script that runs too long. */
 import { writeHelp } from '../commands/help.js';
-import { LOAD_EVICTABLE } from '../../base/resp/observers.js';
+import { LOAD_EVICTABLE } from '../../base/resp/well-known-names.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../server/clients/client.js';
 import type { CommandSpec } from '../server/dispatch/command.js';

@@ -1,5 +1,5 @@
 /** The flags of scripts and functions. A script declares them in its first line: `#!lua flags=no-writes`. */
-import { splitWords } from '../../base/resp/ascii.js';
+import { splitArgs } from '../../base/resp/ascii.js';
 
 const SCRIPT_FLAGS = [
   'no-writes',
@@ -41,7 +41,7 @@ export class ScriptFlags {
 }
 
 /** The maximum length of the first line of a script or library. Splitting it into arguments takes many times its size. */
-export const LONGEST_SHEBANG_BYTES = 1024 * 1024;
+export const MAX_SHEBANG_BYTES = 1024 * 1024;
 
 const UNDECLARED = new ScriptFlags([], true);
 
@@ -57,12 +57,12 @@ export type Declaration =
 export function readDeclaration(source: string): Declaration {
   if (!source.startsWith('#!')) return { kind: 'declared', flags: UNDECLARED, source };
   const end = source.indexOf('\n');
-  if (end === -1 || end > LONGEST_SHEBANG_BYTES) return invalid('Invalid script shebang');
-  const words = splitWords(source.slice(0, end));
-  if (words === null || words.length === 0) return invalid('Invalid engine in script shebang');
-  if (words[0] !== '#!lua') return invalid(`Unexpected engine in script shebang: ${words[0]}`);
+  if (end === -1 || end > MAX_SHEBANG_BYTES) return invalid('Invalid script shebang');
+  const args = splitArgs(source.slice(0, end));
+  if (args === null || args.length === 0) return invalid('Invalid engine in script shebang');
+  if (args[0] !== '#!lua') return invalid(`Unexpected engine in script shebang: ${args[0]}`);
   const flags: ScriptFlag[] = [];
-  for (const word of words.slice(1)) {
+  for (const word of args.slice(1)) {
     if (!word.startsWith('flags=')) return invalid(`Unknown lua shebang option: ${word}`);
     for (const name of word.slice('flags='.length).split(',')) {
       if (name === '') continue;

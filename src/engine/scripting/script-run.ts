@@ -30,7 +30,7 @@ const SLICE_PAUSE_MS = 1;
 /** This much work counts as a millisecond, so that a script also becomes slow under a clock that stands still. */
 const WORK_PER_MS = 100_000;
 
-export interface ScriptRunParts {
+export interface ScriptRunOptions {
   readonly engine: ScriptEngine;
   readonly client: Client;
   /** The SHA-1 of a script or the name of a function, for error texts and the log. */
@@ -62,17 +62,17 @@ export class ScriptRun implements ScriptSlots {
   /** The lowest value of {@link countedBytes}. It falls when the garbage of earlier scripts is found. */
   private baseBytes = Infinity;
 
-  constructor(readonly parts: ScriptRunParts) {
-    const { platform } = parts.client.server;
+  constructor(readonly options: ScriptRunOptions) {
+    const { platform } = options.client.server;
     this.startedMonotonicMs = platform.clock.monotonicMs();
   }
 
   get client(): Client {
-    return this.parts.client;
+    return this.options.client;
   }
 
   get allowsCrossSlotKeys(): boolean {
-    return this.parts.flags.allowsCrossSlotKeys;
+    return this.options.flags.allowsCrossSlotKeys;
   }
 
   /** The time since the script began. */
@@ -82,14 +82,14 @@ export class ScriptRun implements ScriptSlots {
 
   /** Runs the function until it ends or is suspended. */
   begin(target: LuaFunction, args: readonly LuaValue[]): void {
-    const { engine, client } = this.parts;
+    const { engine, client } = this.options;
     // The commands that the script calls are propagated instead of the script.
     client.server.dispatcher.suppressPropagation();
     engine.scriptClient.begin(this);
     engine.machine.start(target, args);
     client.server.memory.process.requester = this;
-    this.noteRequest(0);
-    client.server.stalls.noteScript(this.parts.name);
+    this.recordRequest(0);
+    client.server.stalls.recordScript(this.options.name);
     const { thresholdMs } = client.server.suspension;
     while (!this.advance()) {
       client.server.stalls.check();
@@ -104,39 +104,39 @@ export class ScriptRun implements ScriptSlots {
   }
 
   /** redis.call: returns the reply, which may be an error. */
-  call(values: readonly LuaValue[], from: number, count: number, mostBytes: number): LuaValue {
+  call(values: readonly LuaValue[], from: number, count: number, maxBytes: number): LuaValue {
     const { stalls, dispatcher } = this.client.server;
     stalls.checkAt(dispatcher.timing.lastTimeMs);
-    this.noteRequest(0);
-    return this.parts.engine.scriptClient.call(this, values, from, count, mostBytes);
+    this.recordRequest(0);
+    return this.options.engine.scriptClient.call(this, values, from, count, maxBytes);
   }
 
   /**
    * Reports the script's memory to the stall watch, because the system may kill a process that grows, and then nobody could tell which
    * script was the reason.
    */
-  noteRequest(bytes: number): void {
+  recordRequest(bytes: number): void {
     const { countedBytes } = this;
     this.baseBytes = Math.min(this.baseBytes, countedBytes);
-    this.client.server.stalls.noteScriptMemory(countedBytes - this.baseBytes + bytes);
+    this.client.server.stalls.recordScriptMemory(countedBytes - this.baseBytes + bytes);
   }
 
   private get countedBytes(): number {
-    return this.parts.engine.machine.heap.shownBytes + this.client.server.memory.process.takenBytes;
+    return this.options.engine.machine.heap.shownBytes + this.client.server.memory.process.allocatedBytes;
   }
 
   /** redis.acl_check_cmd: whether the user may run the command, or null for an unknown command. */
-  mayCall(words: string[]): boolean | null {
+  mayCall(args: string[]): boolean | null {
     const { server, user } = this.client;
-    const request = requestOf(words);
+    const request = requestOf(args);
     const command = server.commands.findCalled(request);
     if (command === undefined) return null;
-    return server.acl.check(user, command, request, this.parts.engine.scriptClient.databaseIndex) === null;
+    return server.acl.check(user, command, request, this.options.engine.scriptClient.databaseIndex) === null;
   }
 
   setProtocol(version: ProtocolVersion): void {
     this.protocol = version;
-    this.parts.engine.scriptClient.protocol = version;
+    this.options.engine.scriptClient.protocol = version;
   }
 
   /** redis.set_repl: chooses the receivers of the writes that follow. */
@@ -146,7 +146,7 @@ export class ScriptRun implements ScriptSlots {
 
   /** Ends the script with an error in its next slice. */
   kill(): void {
-    const { engine, killCommand } = this.parts;
+    const { engine, killCommand } = this.options;
     const { machine } = engine;
     const position = machine.position();
     const where = position === null ? '' : `${position.source}:${position.line}: `;
@@ -155,11 +155,11 @@ export class ScriptRun implements ScriptSlots {
 
   /** Runs the script for a while. Returns true when it has ended and its reply is written. */
   private advance(): boolean {
-    const { client, engine } = this.parts;
+    const { client, engine } = this.options;
     this.work += WORK_PER_CLOCK_READ;
     try {
       if (!engine.machine.run(WORK_PER_CLOCK_READ)) {
-        this.noteRequest(0);
+        this.recordRequest(0);
         return false;
       }
     } catch (error) {
@@ -190,7 +190,7 @@ export class ScriptRun implements ScriptSlots {
   }
 
   private end(): void {
-    const { client, engine, forwarded, onEnd } = this.parts;
+    const { client, engine, forwarded, onEnd } = this.options;
     for (const argument of forwarded) argument.clear();
     client.server.propagation.audience = 'all';
     client.server.memory.process.requester = null;
@@ -208,7 +208,7 @@ export class ScriptRun implements ScriptSlots {
   }
 
   private writeError(error: LuaError): void {
-    const { client, engine, name } = this.parts;
+    const { client, engine, name } = this.options;
     const { value, position } = error;
     const { reply } = client;
     let text: string;
@@ -227,7 +227,7 @@ export class ScriptRun implements ScriptSlots {
 
   private suspend(): void {
     this.args = this.client.request.texts();
-    const { client, name, forwarded, killCommand } = this.parts;
+    const { client, name, forwarded, killCommand } = this.options;
     for (const argument of forwarded) argument.keep();
     const { server } = client;
     this.isSuspended = true;
@@ -250,7 +250,7 @@ export class ScriptRun implements ScriptSlots {
 
   private continueLater(): void {
     this.client.server.dispatcher.timing.endSlice(this.client);
-    this.client.server.suspension.noteElapsed(this.elapsedMs);
+    this.client.server.suspension.recordElapsed(this.elapsedMs);
     this.client.server.platform.timers.after(SLICE_PAUSE_MS, () => this.runSlice());
   }
 

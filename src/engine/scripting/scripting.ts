@@ -155,7 +155,7 @@ export class Scripting implements ScriptHost {
     if (running === null) reply.error('NOTBUSY No scripts in execution right now.');
     else if (running.client.isTrusted) reply.error(UNKILLABLE_STREAM);
     else if (running.hasWritten) reply.error(UNKILLABLE);
-    else if (running.parts.kind !== kind) reply.error(server.suspension.busyText);
+    else if (running.options.kind !== kind) reply.error(server.suspension.busyText);
     else {
       running.kill();
       reply.ok();

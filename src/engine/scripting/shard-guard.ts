@@ -11,7 +11,7 @@
  */
 import type { Entry } from '../../data/keyspace/entry.js';
 import type { DetachedValue } from '../../data/keyspace/value.js';
-import { StreamEnd } from '../../data/value-types/stream/stream-end.js';
+import { StreamCheckpoint } from '../../data/value-types/stream/stream-checkpoint.js';
 import {
   ALL_SHARD_NAMES,
   allShardCallError,
@@ -22,11 +22,11 @@ import {
 import { BytesMap } from '../../base/resp/bytes-map.js';
 import { slotOfRange } from '../../base/resp/key-slot.js';
 import type { Request } from '../../base/resp/request.js';
-import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../server/clients/client.js';
 import type { Command } from '../server/dispatch/command.js';
 import type { SlotRules, SlotState } from '../server/dispatch/slot-rules.js';
-import { onlyAppends, reversalOf, type Reversal } from './reversals.js';
+import { onlyAppends, undoCommandsOf, type UndoCommands } from './undo-commands.js';
 
 /**
  * Matches the harmless parts of a source: a comment line, a call with the literal name of a single-shard command, and the members of the
@@ -41,7 +41,7 @@ const REACHES_API = /\b(?:redis|server|_G|getfenv|load|loadstring)\b/;
 /** RESTORE needs the value as a payload, as a text, in its request, and decoded. */
 const COPIES_IN_RESTORE = 4;
 /** Limits the memory of a script's undo commands. For more writes than these, freezing is cheap in comparison. */
-const MOST_REVERSING_COMMANDS = 256;
+const MAX_UNDO_COMMANDS = 256;
 
 /** A script, or the library of a function. */
 export interface ScriptOrigin {
@@ -51,7 +51,7 @@ export interface ScriptOrigin {
 /** Runs the commands that undo writes. */
 export interface Undoer {
   /** Returns false if the command has failed. */
-  repair(words: readonly string[]): boolean;
+  repair(args: readonly string[]): boolean;
 }
 
 /** A key as it was before the script's first write to it that has no undo commands. */
@@ -78,10 +78,10 @@ export class ShardGuard {
   private originals: BytesMap<Original> | null = null;
   private readonly copies: DetachedValue[] = [];
   /** The undo commands in the order of the writes. Those of a key precede its copy. */
-  private reversals: { readonly key: string; readonly reversal: Reversal }[] = [];
+  private undoLog: { readonly key: string; readonly reversal: UndoCommands }[] = [];
   /** Checkpoints of large streams before the script's first append. They are older than the copies of their keys. */
-  private streamEnds: BytesMap<StreamEnd> | null = null;
-  private reversingCommands = 0;
+  private streamCheckpoints: BytesMap<StreamCheckpoint> | null = null;
+  private undoCommandCount = 0;
   private hasLastingEffects = false;
   private readonly slot: number;
   private readonly state: SlotState;
@@ -102,8 +102,8 @@ export class ShardGuard {
   release(): void {
     if (this.originals === null) return;
     for (let copy; (copy = this.copies.pop()) !== undefined;) copy.free();
-    this.originals = this.streamEnds = null;
-    this.reversals = [];
+    this.originals = this.streamCheckpoints = null;
+    this.undoLog = [];
   }
 
   /** Called before a command that nothing else refuses. Returns the error that ends the script, or null. */
@@ -164,13 +164,13 @@ export class ShardGuard {
 
   private end(error: string): string {
     const changed = new BytesMap<true>();
-    for (const key of this.streamEnds?.keys() ?? []) {
+    for (const key of this.streamCheckpoints?.keys() ?? []) {
       if (this.originals?.has(key) === false)
         this.originals.set(key, this.originalOf(this.caller.database.named(key)));
     }
     for (const [key, original] of this.originals ?? [])
       if (!this.restore(key, original)) changed.set(key, true);
-    for (const { key, reversal } of this.reversals.toReversed()) {
+    for (const { key, reversal } of this.undoLog.toReversed()) {
       // Undo commands are right only for the state that their write has left.
       for (const [name, ...args] of reversal)
         if (!changed.has(key) && !this.undoer.repair([name, key, ...args])) changed.set(key, true);
@@ -199,15 +199,15 @@ export class ShardGuard {
       const entry = this.caller.database.at(request, positions[i]);
       const exists = entry.exists && !entry.isExpired;
       if (exists && onlyAppends(command.fullName, request, entry)) {
-        const ends = (this.streamEnds ??= new BytesMap());
-        if (!ends.has(key)) ends.set(key, new StreamEnd(entry));
+        const ends = (this.streamCheckpoints ??= new BytesMap());
+        if (!ends.has(key)) ends.set(key, new StreamCheckpoint(entry));
         continue;
       }
       const reversal =
-        exists && this.mayReverse(entry) ? reversalOf(command.fullName, request, positions[i], entry) : null;
+        exists && this.mayUndo(entry) ? undoCommandsOf(command.fullName, request, positions[i], entry) : null;
       if (reversal !== null) {
-        if (reversal.length > 0) this.reversals.push({ key, reversal });
-        this.reversingCommands += reversal.length;
+        if (reversal.length > 0) this.undoLog.push({ key, reversal });
+        this.undoCommandCount += reversal.length;
         continue;
       }
       originals.set(key, this.originalOf(entry));
@@ -221,10 +221,10 @@ export class ShardGuard {
     return { value, sizeBytes: entry.sizeBytes, expiresAtMs: entry.expiresAtMs };
   }
 
-  private mayReverse({ expiresAtMs }: Entry): boolean {
+  private mayUndo({ expiresAtMs }: Entry): boolean {
     const { propagation, keyspace } = this.caller.server;
     // The replicas and the AOF get the undo commands, so they must have received the write too.
-    if (propagation.audience !== 'all' || this.reversingCommands >= MOST_REVERSING_COMMANDS) return false;
+    if (propagation.audience !== 'all' || this.undoCommandCount >= MAX_UNDO_COMMANDS) return false;
     // Restoring an expire time of this millisecond deletes the key, and the undo commands would create it again.
     return expiresAtMs === null || expiresAtMs > keyspace.nowMs;
   }
@@ -233,13 +233,13 @@ export class ShardGuard {
   private restore(key: string, { value, sizeBytes, expiresAtMs }: Original): boolean {
     if (value === null) return this.undoer.repair(['DEL', key]);
     const { server } = this.caller;
-    if (!server.memory.process.take(COPIES_IN_RESTORE * sizeBytes)) return false;
-    const truncated = this.streamEnds?.get(key)?.truncatedCopyOf(value);
+    if (!server.memory.process.tryAllocate(COPIES_IN_RESTORE * sizeBytes)) return false;
+    const truncated = this.streamCheckpoints?.get(key)?.truncatedCopyOf(value);
     const payload = server.payloadOf(truncated ?? value);
     truncated?.free();
     return (
       payload !== null &&
-      payload.length <= LONGEST_STRING_BYTES &&
+      payload.length <= MAX_STRING_BYTES &&
       this.undoer.repair([
         'RESTORE',
         key,

@@ -1,4 +1,4 @@
-import type { Payload } from '../../base/resp/payload.js';
+import type { Payload } from '../../base/resp/pubsub-payload.js';
 import type { Entry } from '../../data/keyspace/entry.js';
 
 /**

@@ -2,13 +2,13 @@
  * Schedules the periodic work. A member's server runs it less often while no application uses the server, because waking up is most of an
  * idle server's cost.
  */
-import { HEARTBEAT_MS } from '../../failover/durable/times.js';
+import { HEARTBEAT_MS } from '../../failover/durable/timeouts.js';
 import type { Timer, Timers } from '../../base/platform/platform.js';
 
 /** Redis's `hz 10`. */
 export const CRON_MS = 100;
 /** The follow-up work of a command, such as an fsync or the sampling of rates, is finished after this many runs. */
-const RUNS_BEFORE_REST = 50;
+const RUNS_BEFORE_IDLE = 50;
 
 export class CronTimer {
   private timer: Timer | null = null;
@@ -17,15 +17,15 @@ export class CronTimer {
   constructor(
     private readonly timers: Timers,
     private readonly work: () => void,
-    private readonly mayRest: () => boolean,
+    private readonly mayIdle: () => boolean,
   ) {}
 
-  get isResting(): boolean {
-    return this.unusedRuns >= RUNS_BEFORE_REST;
+  get isIdle(): boolean {
+    return this.unusedRuns >= RUNS_BEFORE_IDLE;
   }
 
   get intervalMs(): number {
-    return this.isResting ? HEARTBEAT_MS : CRON_MS;
+    return this.isIdle ? HEARTBEAT_MS : CRON_MS;
   }
 
   start(intervalMs = CRON_MS): void {
@@ -34,8 +34,8 @@ export class CronTimer {
   }
 
   /** Called when a command has run, or the group has changed. */
-  noteUse(): void {
-    if (this.isResting) this.start();
+  recordActivity(): void {
+    if (this.isIdle) this.start();
     this.unusedRuns = 0;
   }
 
@@ -45,8 +45,8 @@ export class CronTimer {
   }
 
   private run(): void {
-    if (!this.mayRest()) this.noteUse();
-    else if (++this.unusedRuns === RUNS_BEFORE_REST) this.start(HEARTBEAT_MS);
+    if (!this.mayIdle()) this.recordActivity();
+    else if (++this.unusedRuns === RUNS_BEFORE_IDLE) this.start(HEARTBEAT_MS);
     this.work();
   }
 }

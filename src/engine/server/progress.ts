@@ -34,7 +34,7 @@ export class Progress {
   }
 
   /** @param total 0 while that is unknown */
-  note(done: number, total: number): void {
+  update(done: number, total: number): void {
     if (total === 0) return;
     this.share = Math.min(1, done / total);
     const nowMs = this.clock.monotonicMs();

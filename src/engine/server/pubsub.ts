@@ -1,13 +1,13 @@
 /** Subscriptions to channels and patterns, and delivery of messages. */
 import { BytesMap, type BytesSet } from '../../base/resp/bytes-map.js';
 import { isEventChannel } from '../../base/resp/event-channels.js';
-import { UNKEPT_NOTICE } from '../../base/resp/message-notices.js';
+import { UNRETAINED_NOTICE } from '../../base/resp/message-notices.js';
 import { matchesGlob } from '../../base/resp/glob.js';
-import { payloadText, type Payload } from '../../base/resp/payload.js';
+import { payloadText, type Payload } from '../../base/resp/pubsub-payload.js';
 import type { Client } from './clients/client.js';
 import { writeMessage, type Message } from './clients/message.js';
 import { Subscriptions } from './clients/subscriptions.js';
-import { takeRankNotice, type KeptMessages } from './kept-messages.js';
+import { takeRankNotice, type RetainedMessages } from './retained-messages.js';
 
 type SubscriberMap = BytesMap<Set<Client>>;
 
@@ -17,8 +17,8 @@ export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 /** Where a message comes from. That decides which clients of proxies get it. */
 export const enum Origin {
   /** The message is among this server's retained messages. */
-  Kept,
-  Unkept,
+  Retained,
+  Unretained,
   /** Another master of the cluster has published the message. A proxy that subscribes there too gets it from that master. */
   OtherMaster,
   /** The message is the event of a key that migrates between nodes. The clients of a cluster's proxy see one server. */
@@ -27,7 +27,7 @@ export const enum Origin {
   Failover,
 }
 
-const WORDS = {
+const CONFIRMATION_NAMES = {
   channel: { subscribe: 'subscribe', unsubscribe: 'unsubscribe' },
   pattern: { subscribe: 'psubscribe', unsubscribe: 'punsubscribe' },
   shard: { subscribe: 'ssubscribe', unsubscribe: 'sunsubscribe' },
@@ -39,11 +39,11 @@ export class PubSub {
   /** Counts the calls of PUBLISH and SPUBLISH, so that a session can tell whether a script has published. */
   publishedCount = 0;
   /** The retained messages; null on a sentinel. */
-  kept: KeptMessages | null = null;
+  retained: RetainedMessages | null = null;
   /**
    * The internal channels of this server's group. Empty on a plain server. A pattern that begins with a wildcard gets no message from them.
    */
-  ownChannels: readonly string[] = [];
+  internalChannels: readonly string[] = [];
   readonly channels: SubscriberMap = new BytesMap();
   readonly patterns: SubscriberMap = new BytesMap();
   readonly shardChannels: SubscriberMap = new BytesMap();
@@ -52,25 +52,25 @@ export class PubSub {
 
   /** Subscribes a client and writes the confirmation. */
   subscribe(client: Client, kind: SubscriptionKind, name: string): void {
-    if (client.listener !== null) this.kept?.beforeChange(client);
+    if (client.listener !== null) this.retained?.beforeChange(client);
     const subscriptions = (client.subscriptions ??= new Subscriptions());
-    const own = ownSet(subscriptions, kind);
-    if (!own.has(name)) {
-      own.add(name);
+    const clientNames = clientSet(subscriptions, kind);
+    if (!clientNames.has(name)) {
+      clientNames.add(name);
       const map = this.mapOf(kind);
       const subscribers = map.get(name);
       if (subscribers === undefined) map.set(name, new Set([client]));
       else subscribers.add(client);
     }
     if (client.kind === 'normal') client.kind = 'pubsub';
-    this.confirm(client, WORDS[kind].subscribe, name, countOf(subscriptions, kind));
+    this.confirm(client, CONFIRMATION_NAMES[kind].subscribe, name, countOf(subscriptions, kind));
   }
 
   /** Unsubscribes a client. Unless `silent`, it writes the confirmation, also if there was no such subscription. */
   unsubscribe(client: Client, kind: SubscriptionKind, name: string, silent = false): void {
     const { subscriptions } = client;
-    if (client.listener !== null && !silent) this.kept?.beforeChange(client);
-    if (subscriptions !== null && ownSet(subscriptions, kind).delete(name)) {
+    if (client.listener !== null && !silent) this.retained?.beforeChange(client);
+    if (subscriptions !== null && clientSet(subscriptions, kind).delete(name)) {
       const map = this.mapOf(kind);
       const subscribers = map.get(name);
       subscribers?.delete(client);
@@ -83,7 +83,7 @@ export class PubSub {
     if (!silent) {
       this.confirm(
         client,
-        WORDS[kind].unsubscribe,
+        CONFIRMATION_NAMES[kind].unsubscribe,
         name,
         subscriptions === null ? 0 : countOf(subscriptions, kind),
       );
@@ -92,11 +92,11 @@ export class PubSub {
 
   /** Ends all subscriptions of a kind and confirms each. Without any there is one confirmation with null. */
   unsubscribeAll(client: Client, kind: SubscriptionKind): void {
-    const names = client.subscriptions === null ? [] : [...ownSet(client.subscriptions, kind)];
+    const names = client.subscriptions === null ? [] : [...clientSet(client.subscriptions, kind)];
     for (const name of names) this.unsubscribe(client, kind, name);
     if (names.length > 0) return;
     const remaining = client.subscriptions === null ? 0 : countOf(client.subscriptions, kind);
-    this.confirm(client, WORDS[kind].unsubscribe, null, remaining);
+    this.confirm(client, CONFIRMATION_NAMES[kind].unsubscribe, null, remaining);
   }
 
   /** Removes a client that closes. */
@@ -115,7 +115,7 @@ export class PubSub {
    * Delivers a message to the subscribers of the channel and of matching patterns. Returns the number of
    * deliveries.
    */
-  publish(channel: string, message: Payload, origin = Origin.Unkept): number {
+  publish(channel: string, message: Payload, origin = Origin.Unretained): number {
     if (this.observers.size > 0) this.observers.get(channel)?.(payloadText(message));
     let receivers = 0;
     for (const client of this.channels.get(channel) ?? NO_CLIENTS) {
@@ -123,10 +123,13 @@ export class PubSub {
     }
     if (this.patterns.size === 0) return receivers;
     let patterns = matchingPatterns(this.patterns.keys(), channel);
-    if (this.ownChannels.length > 0 && (origin === Origin.Failover || this.ownChannels.includes(channel)))
+    if (
+      this.internalChannels.length > 0 &&
+      (origin === Origin.Failover || this.internalChannels.includes(channel))
+    )
       patterns = patternsThatName(patterns, channel);
     // Patterns are sorted, because a replay on another server must have the same order.
-    if (origin === Origin.Kept && patterns.length > 1) patterns.sort();
+    if (origin === Origin.Retained && patterns.length > 1) patterns.sort();
     for (const pattern of patterns) {
       for (const client of this.patterns.get(pattern) ?? NO_CLIENTS) {
         if (deliver(client, 'pmessage', pattern, channel, message, origin)) receivers++;
@@ -151,12 +154,12 @@ export class PubSub {
 
   /** Members subscribe only to the channels of the group. */
   countHiddenSubscribers(channel: string): number {
-    if (!this.ownChannels.includes(channel)) return 0;
+    if (!this.internalChannels.includes(channel)) return 0;
     return [...(this.channels.get(channel) ?? NO_CLIENTS)].filter(({ isHidden }) => isHidden).length;
   }
 
   get shownChannelCount(): number {
-    const hidden = this.ownChannels.filter(
+    const hidden = this.internalChannels.filter(
       (name) => this.channels.get(name)?.size === this.countHiddenSubscribers(name),
     );
     return this.channels.size - hidden.length;
@@ -228,7 +231,9 @@ function deliver(
   // A paused listener gets the message with its replay.
   if (listener?.isPaused === true) return true;
   const notice =
-    origin === Origin.Kept ? takeRankNotice(listener, client.server.pubsub.kept?.rank ?? '') : UNKEPT_NOTICE;
+    origin === Origin.Retained
+      ? takeRankNotice(listener, client.server.pubsub.retained?.rank ?? '')
+      : UNRETAINED_NOTICE;
   if (client.isReplying) {
     const text = payloadText(payload);
     client.messagesAfterReply.push(() => writeMessage(client, word, pattern, channel, text, notice));
@@ -238,7 +243,7 @@ function deliver(
   return true;
 }
 
-function ownSet(subscriptions: Subscriptions, kind: SubscriptionKind): BytesSet {
+function clientSet(subscriptions: Subscriptions, kind: SubscriptionKind): BytesSet {
   return kind === 'channel'
     ? subscriptions.channels
     : kind === 'pattern'

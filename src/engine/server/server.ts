@@ -7,7 +7,7 @@
  */
 import { ConfigWriter } from '../../base/config/config-writer.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
-import type { Trial } from '../../failover/checks.js';
+import type { DryRun } from '../../failover/failover-checks.js';
 import { AccessFrequency } from '../../data/keyspace/access-frequency.js';
 import { Keyspace, type KeyspaceHooks } from '../../data/keyspace/keyspace.js';
 import type { Value } from '../../data/keyspace/value.js';
@@ -50,7 +50,7 @@ import { Notifications } from './keys/notifications.js';
 import type { TargetCopies } from './keys/target-copies.js';
 import { Tracking } from './keys/tracking.js';
 import { Watching } from './keys/watching.js';
-import { LogStall } from './log-stall.js';
+import { FsyncStall } from './fsync-stall.js';
 import { ActiveExpiry } from './memory/active-expiry.js';
 import { Compaction } from './memory/compaction.js';
 import { encodingLimitsOf } from './memory/encoding-limits.js';
@@ -60,7 +60,7 @@ import { PersistenceStatus } from './persistence-status.js';
 import { PubSub } from './pubsub.js';
 import { Shutdown } from './shutdown.js';
 import { LatencyMonitor } from './statistics/latency-monitor.js';
-import { formatForMonitor } from './statistics/shown-arguments.js';
+import { formatForMonitor } from './statistics/argument-truncation.js';
 import { createCommandLogs, type CommandLogs } from './statistics/command-log.js';
 import { Statistics } from './statistics/statistics.js';
 import { DatasetClock } from './dataset-clock.js';
@@ -87,7 +87,7 @@ const NO_CLUSTER_USAGE: ClusterUsage = { connections: 0, memoryBytes: 0 };
 
 const NO_REPLICATION_MEMORY: ReplicationMemory = { backlogBytes: 0, beyondBacklogBytes: 0 };
 
-export interface ServerParts {
+export interface ServerDependencies {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: Logger;
@@ -118,7 +118,7 @@ export class Server {
   readonly config: ServerConfig;
   readonly configWriter: ConfigWriter;
   readonly log: Logger;
-  readonly mode: ServerParts['mode'];
+  readonly mode: ServerDependencies['mode'];
   /** 40 random hexadecimal characters, new at every start. */
   readonly runId: string;
 
@@ -152,7 +152,7 @@ export class Server {
   readonly commandLogs: CommandLogs;
   readonly latencyMonitor = new LatencyMonitor();
   readonly persistenceStatus = new PersistenceStatus();
-  readonly logStall: LogStall;
+  readonly fsyncStall: FsyncStall;
   readonly memory: MemoryUsage;
   readonly compaction: Compaction;
   readonly info = new Info();
@@ -168,7 +168,7 @@ export class Server {
   /** Set by replication, shown by INFO. */
   replicationMemory: () => ReplicationMemory = () => NO_REPLICATION_MEMORY;
   /** Set by replication, run by CONFIG CKFAILOVER. */
-  memberTrials: () => readonly Trial[] = () => [];
+  memberTrials: () => readonly DryRun[] = () => [];
   /** Set in cluster mode, shown by INFO. */
   clusterUsage: () => ClusterUsage = () => NO_CLUSTER_USAGE;
   /** Set by migration, shown by INFO: idle connections to targets of MIGRATE that are cached for the next call. */
@@ -199,7 +199,7 @@ export class Server {
   /** Offset of the replication stream after the last propagated unit. Replication updates it. */
   replicationOffset = 0;
   /** Number of bytes given to the AOF since the start. The AOF updates it. */
-  logPosition = 0;
+  aofPosition = 0;
   /**
    * A command that takes at least this long goes to the slow log or to the latency monitor. Infinity: both are off.
    */
@@ -255,9 +255,9 @@ export class Server {
   private cronRuns = 0;
   readonly listeners: Listener[] = [];
 
-  constructor(parts: ServerParts) {
-    this.platform = parts.platform;
-    this.knobs = knobsOf(parts.platform);
+  constructor(dependencies: ServerDependencies) {
+    this.platform = dependencies.platform;
+    this.knobs = knobsOf(dependencies.platform);
     this.buffers = {
       minSharedBytes: this.knobs.sharedBufferBytes,
       allocate: allocateBuffer,
@@ -265,20 +265,20 @@ export class Server {
     };
     this.chunkPool = new ChunkPool(this.buffers);
     this.propagation = new Propagation(this.buffers);
-    this.steadyClock = new SteadyClock(parts.platform.clock);
-    this.datasetClock = new DatasetClock(parts.platform.clock);
-    this.config = parts.config;
-    this.configWriter = new ConfigWriter(parts.config, parts.platform.disk);
-    this.log = parts.log;
-    this.mode = parts.mode;
-    this.tls = new ServerTls(parts);
-    this.runId = parts.platform.random.hex(40);
+    this.steadyClock = new SteadyClock(dependencies.platform.clock);
+    this.datasetClock = new DatasetClock(dependencies.platform.clock);
+    this.config = dependencies.config;
+    this.configWriter = new ConfigWriter(dependencies.config, dependencies.platform.disk);
+    this.log = dependencies.log;
+    this.mode = dependencies.mode;
+    this.tls = new ServerTls(dependencies);
+    this.runId = dependencies.platform.random.hex(40);
     this.keyspace = new Keyspace(
-      parts.config.values.databases,
-      encodingLimitsOf(parts.config, parts.platform.random.secret()),
-      parts.mode === 'cluster',
+      dependencies.config.values.databases,
+      encodingLimitsOf(dependencies.config, dependencies.platform.random.secret()),
+      dependencies.mode === 'cluster',
     );
-    this.accessFrequency = new AccessFrequency(parts.platform.random, () => ({
+    this.accessFrequency = new AccessFrequency(dependencies.platform.random, () => ({
       logFactor: this.config.values['lfu-log-factor'],
       decayMinutes: this.config.values['lfu-decay-time'],
     }));
@@ -286,7 +286,7 @@ export class Server {
     this.acl = new Acl(this);
     this.notifications = new Notifications(
       this.pubsub,
-      parts.config,
+      dependencies.config,
       this.keyspace,
       (key) => this.cluster?.isForeign(key) === true,
     );
@@ -312,13 +312,13 @@ export class Server {
       finish: (_options, done) => this.configWriter.whenIdle(() => done(true)),
     });
     this.clients = new Clients(this);
-    const mayRest = (): boolean =>
-      this.clients.ownTraffic.isOfMember && this.persistenceStatus.loading === null;
-    this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayRest);
+    const mayIdle = (): boolean =>
+      this.clients.internalTraffic.isManaged && this.persistenceStatus.loading === null;
+    this.cronTimer = new CronTimer(this.platform.timers, () => this.cron(), mayIdle);
     this.dispatcher = new Dispatcher(this);
     this.runQueue = new RunQueue(this, this.dispatcher.timing, () => this.finishTurn());
     this.suspension = new Suspension(this);
-    this.logStall = new LogStall(this.log);
+    this.fsyncStall = new FsyncStall(this.log);
     this.memory = new MemoryUsage(this);
     this.compaction = new Compaction(this);
     this.tracking = new Tracking({
@@ -461,7 +461,7 @@ export class Server {
   /** Records a slow command for SLOWLOG and LATENCY. */
   recordSlow(client: Client, command: Command, request: Request, elapsedMs: number): void {
     const { values } = this.config;
-    this.latencyMonitor.note(command.isFast ? 'fast-command' : 'command', elapsedMs, this.nowMs);
+    this.latencyMonitor.record(command.isFast ? 'fast-command' : 'command', elapsedMs, this.nowMs);
     const slowerThan = values['slowlog-log-slower-than'];
     if (slowerThan < 0 || elapsedMs * 1000 < slowerThan) return;
     this.commandLogs.slow.add(client, command, request, elapsedMs * 1000);
@@ -505,7 +505,7 @@ export class Server {
     const elapsedMs = this.platform.clock.monotonicMs() - this.turnBeganMs;
     this.turnBeganMs = -1;
     const commands = this.statistics.totalCommandsProcessed - this.commandsBeforeTurn;
-    if (commands > 0) this.cronTimer.noteUse();
+    if (commands > 0) this.cronTimer.recordActivity();
     this.statistics.endTurn(elapsedMs, commands);
   }
 
@@ -570,7 +570,7 @@ export class Server {
     this.propagation.endUnit(true);
     const elapsedMs = clock.monotonicMs() - beganMs;
     this.statistics.expireCycleMilliseconds += elapsedMs;
-    this.latencyMonitor.note('expire-cycle', elapsedMs, this.nowMs);
+    this.latencyMonitor.record('expire-cycle', elapsedMs, this.nowMs);
   }
 
   private followConfig(): void {
@@ -603,9 +603,9 @@ export class Server {
       keyRemoved: (database, key) => this.blocking.keyRemoved(database, key),
       keyTouched: (database, key) => {
         this.watching.keyTouched(database, key);
-        if (!this.keyHolds.isIdle) this.keyHolds.noteChange(database, key);
+        if (!this.keyHolds.isIdle) this.keyHolds.recordChange(database, key);
         const isHeld = !this.keyHolds.isIdle && this.keyHolds.has(key);
-        if (isHeld || this.targetCopies?.arePossible === true) this.targetCopies?.noteChange(key, isHeld);
+        if (isHeld || this.targetCopies?.arePossible === true) this.targetCopies?.onKeyChanged(key, isHeld);
         this.tracking.keyTouched(key);
       },
       keyReady: (database, key) => this.blocking.keyReady(database, key),

@@ -24,8 +24,8 @@ export interface ShutdownOptions {
 }
 
 /** The options for the arguments of SHUTDOWN, `shutdown-on-sigterm` or `shutdown-on-sigint`. */
-export function shutdownOptionsOf(words: readonly ShutdownOption[]): ShutdownOptions {
-  const has = (word: ShutdownOption): boolean => words.includes(word);
+export function shutdownOptionsOf(args: readonly ShutdownOption[]): ShutdownOptions {
+  const has = (word: ShutdownOption): boolean => args.includes(word);
   const save = has('save') ? 'save' : has('nosave') ? 'nosave' : 'default';
   return { save, now: has('now'), force: has('force'), safe: has('safe'), failover: has('failover') };
 }
@@ -37,7 +37,7 @@ export interface ShutdownParticipant {
   /** Called when the wait begins, so that the component can finish sooner. */
   waitingStarted?(options: ShutdownOptions): void;
   /** Called during the wait, whenever a component may have become ready. */
-  waitingGoesOn?(options: ShutdownOptions): void;
+  waitingContinues?(options: ShutdownOptions): void;
   /** Whether the component is still only preparing. Writes continue until no component is. */
   isPreparing?(): boolean;
   /** Called after the wait, to log its result before the final work. */
@@ -126,14 +126,16 @@ export class Shutdown {
    * Begins a shutdown, or joins one that has begun.
    * @param onFailed called if the server continues to run, because of an abort or because the final work failed
    */
-  begin(asked: ShutdownOptions, onFailed: (aborted: boolean) => void): void {
+  begin(requested: ShutdownOptions, onFailed: (aborted: boolean) => void): void {
     if (this.running !== null) {
       this.running.onFailed.push(onFailed);
       return;
     }
     const { log, timers, nowMs } = this.context;
     log.notice('User requested shutdown...');
-    const options: ShutdownOptions = this.context.mustNotSave() ? { ...asked, save: 'nosave' } : asked;
+    const options: ShutdownOptions = this.context.mustNotSave()
+      ? { ...requested, save: 'nosave' }
+      : requested;
     const timeoutMs = this.context.timeoutMs();
     const waits = !options.now && timeoutMs > 0 && !this.isReady(options);
     this.running = {
@@ -155,7 +157,7 @@ export class Shutdown {
   /** Called when a component may have become ready. */
   recheck(): void {
     if (this.running === null || this.running.phase === 'finishing') return;
-    for (const participant of this.participants) participant.waitingGoesOn?.(this.running.options);
+    for (const participant of this.participants) participant.waitingContinues?.(this.running.options);
     this.pauseWhenPrepared();
     if (this.isReady(this.running.options)) this.finish();
   }

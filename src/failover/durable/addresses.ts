@@ -6,7 +6,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import type { ServerFacts } from './steps.js';
+import type { ServerFacts } from './machine-types.js';
 
 export function isSameAddress(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && a.port === b.port;
@@ -40,7 +40,7 @@ export function bestAddress(record: GroupRecord, member: GroupMember): MemberAdd
 }
 
 /** Whether a candidate would poll both members at the same address. */
-export function areAskedAlike(members: readonly GroupMember[], a: GroupMember, b: GroupMember): boolean {
+export function shareBestAddress(members: readonly GroupMember[], a: GroupMember, b: GroupMember): boolean {
   return isSameAddress(bestAddressAmong(members, a), bestAddressAmong(members, b));
 }
 
@@ -81,28 +81,28 @@ export function localAddressesOf(members: readonly GroupMember[]): readonly Memb
  * @param polledAddress an address at which the server has responded
  * @param peerHost the IP address behind that address
  */
-export function hasTakenPlace(
+export function hasReplacedMember(
   record: GroupRecord,
   old: GroupMember,
   server: GroupMember,
-  askedAddress: MemberAddress,
+  polledAddress: MemberAddress,
   peerHost: string | undefined,
 ): boolean {
-  const own = server.local ?? server;
+  const localAddress = server.local ?? server;
   const sharesAddress = isSameAddress(server, old);
-  if (isSameAddress(own, old.local ?? old)) {
-    if (isSameAddress(askedAddress, bestAddress(record, old))) return true;
-    return sharesAddress && (isSameAddress(askedAddress, old) || isSameAddress(askedAddress, own));
+  if (isSameAddress(localAddress, old.local ?? old)) {
+    if (isSameAddress(polledAddress, bestAddress(record, old))) return true;
+    return sharesAddress && (isSameAddress(polledAddress, old) || isSameAddress(polledAddress, localAddress));
   }
-  if (!sharesAddress || !isSameAddress(askedAddress, old)) return false;
+  if (!sharesAddress || !isSameAddress(polledAddress, old)) return false;
   if (old.local === undefined) return true;
   // The announced name has moved to another machine. A name that leads to a proxy may stand for several servers.
   const isName = peerHost !== old.host;
-  return isName && peerHost === own.host && own.port === old.local.port;
+  return isName && peerHost === localAddress.host && localAddress.port === old.local.port;
 }
 
 /** Whether each member has a distinct address, so that a candidate can poll all of them. */
-export function haveOwnAddresses(record: GroupRecord): boolean {
+export function haveDistinctAddresses(record: GroupRecord): boolean {
   const addresses = record.members.map((member) => formatAddress(bestAddress(record, member)));
   return new Set(addresses).size === addresses.length;
 }

@@ -5,10 +5,10 @@
  * A longer history has every write of a shorter one that a master can have acknowledged, so an intact server stays intact.
  */
 import type { GroupRecord } from './group-record.js';
-import { compareHistories, storedTerm, type HistoryPosition } from './history.js';
-import type { AddressedAnswer } from './poll.js';
-import type { Step } from './steps.js';
-import { DEFERRAL_MS, SKEW_MS } from './times.js';
+import { compareHistories, storedTerm, type HistoryPosition } from './history-position.js';
+import type { PollResponse } from './poll.js';
+import type { Step } from './machine-types.js';
+import { DEFERRAL_MS, SKEW_MS } from './timeouts.js';
 import type { VoterState } from './voter-state.js';
 
 export class CatchUp {
@@ -17,20 +17,20 @@ export class CatchUp {
   /** The other replica's membership record, and this server's state, when the last catch-up started. */
   #ordered: {
     readonly record: GroupRecord;
-    readonly wasWhole: boolean;
+    readonly wasIntact: boolean;
     readonly wasRestored: boolean;
   } | null = null;
 
   constructor(private readonly member: VoterState) {}
 
   /** This server has lost an election because the server `ahead` has a longer history. */
-  noteDefeat(step: Step, ahead: AddressedAnswer): void {
+  onElectionLost(step: Step, ahead: PollResponse): void {
     const { nowMs, facts, policy, actions } = step;
-    const { address, answer } = ahead;
-    const { history, record, isFollowing, hasLostMaster, isIncumbent } = answer;
-    const isApart = isIncumbent !== true && (!isFollowing || hasLostMaster === true);
+    const { address, status } = ahead;
+    const { history, record, isFollowing, hasLostMaster, isIncumbent } = status;
+    const isMasterless = isIncumbent !== true && (!isFollowing || hasLostMaster === true);
     if (
-      !isApart ||
+      !isMasterless ||
       record === null ||
       facts.isSynchronising ||
       compareHistories(history, this.member.history(facts)) <= 0
@@ -41,21 +41,21 @@ export class CatchUp {
       return;
     }
     // A replica that has failed a consistency check waits for this server to catch up, and campaigns itself after DEFERRAL_MS.
-    const isAwaited = answer.isOutvoted === true && facts.isOutvoted !== true;
+    const isAwaited = status.isOutvoted === true && facts.isOutvoted !== true;
     if (nowMs - this.#seen.sinceMs < (isAwaited ? SKEW_MS : DEFERRAL_MS)) return;
     if (facts.master === null) return policy.followLongerReplica(step, ahead);
     this.#seen = { history, sinceMs: nowMs };
-    this.#ordered = { record, wasWhole: this.member.isWhole, wasRestored: this.member.isRestored };
+    this.#ordered = { record, wasIntact: this.member.isIntact, wasRestored: this.member.isRestored };
     const term = storedTerm({ term: history.term, group: record.group });
     actions.push({ do: 'catch-up', source: { address, term, offset: history.offset } });
   }
 
   /** The catch-up has synchronised the dataset: it is now a prefix of the other replica's history. */
-  noteSynchronised({ facts }: Step): void {
+  onSynchronised({ facts }: Step): void {
     const { member } = this;
     // A snapshot skips the membership records in the stream, so adopt the other replica's record.
     if (member.isDiscarded && this.#ordered !== null) member.adopt(this.#ordered.record, facts.offset);
-    member.noteCaughtUp(this.#ordered?.wasRestored === true);
-    if (this.#ordered?.wasWhole === true) member.noteWhole();
+    member.onCaughtUp(this.#ordered?.wasRestored === true);
+    if (this.#ordered?.wasIntact === true) member.markIntact();
   }
 }

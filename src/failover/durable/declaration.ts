@@ -2,16 +2,16 @@
 import * as v from 'valibot';
 import { validItems } from './shapes.js';
 
-export interface NameList {
+export interface DesiredMembers {
   /** The members that are to vote, in ascending order. */
   readonly names: readonly string[];
   /** The version of the cluster's layout from which the names come. It is 0 for the names of `--members`. */
   readonly version: number;
 }
 
-export interface Declaration {
+export interface MemberDeclaration {
   readonly name: string;
-  readonly wish: NameList;
+  readonly wish: DesiredMembers;
 }
 
 export const nameListShape = v.object({ names: validItems(v.string()), version: v.number() });

@@ -1,7 +1,7 @@
 /** The timestamps by which a server's policy decides when to campaign. They survive a change of policy. */
-import type { Moment } from './steps.js';
-import type { SuccessionRefusal } from './succession.js';
-import { CANDIDATE_MS, DEFERRAL_MS, HEARTBEAT_MS } from './times.js';
+import type { TimedFacts } from './machine-types.js';
+import type { ElectionRefusal } from './election-rule.js';
+import { CANDIDATE_TIMEOUT_MS, DEFERRAL_MS, HEARTBEAT_MS } from './timeouts.js';
 
 export class ElectionTimer {
   /** When this replica sends its next pre-vote. */
@@ -19,27 +19,27 @@ export class ElectionTimer {
   }
 
   awaitsCandidate(nowMs: number, savingDelayMs = 0): boolean {
-    return nowMs - this.promisedAtMs < CANDIDATE_MS + savingDelayMs;
+    return nowMs - this.promisedAtMs < CANDIDATE_TIMEOUT_MS + savingDelayMs;
   }
 
-  noteStream({ nowMs, facts: { masterSilentMs } }: Moment): void {
+  onStream({ nowMs, facts: { masterSilentMs } }: TimedFacts): void {
     this.#contactAtMs = Math.max(this.#contactAtMs, nowMs - masterSilentMs);
     if (masterSilentMs < HEARTBEAT_MS) this.#deferredSinceMs = Infinity;
   }
 
   /** This server has found a leading master, or was told to follow one. */
-  noteMaster(nowMs: number): void {
+  onMasterFound(nowMs: number): void {
     this.#contactAtMs = nowMs;
     this.#deferredSinceMs = Infinity;
   }
 
   /** A poll has shown that this server would not win. The refusal `behind` starts or continues the wait for a rival; any other ends it. */
-  noteRefusal(nowMs: number, { kind }: SuccessionRefusal): void {
+  onRefusal(nowMs: number, { kind }: ElectionRefusal): void {
     this.#deferredSinceMs = kind === 'behind' ? Math.min(this.#deferredSinceMs, nowMs) : Infinity;
   }
 
   /** This master has stepped down. Its rivals get their full time to win, however long it waited for them before it led. */
-  noteStepDown(): void {
+  onStepDown(): void {
     this.#deferredSinceMs = Infinity;
   }
 

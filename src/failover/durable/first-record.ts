@@ -1,8 +1,8 @@
 /** Builds the membership record with which a master of a durable group starts its term. */
-import type { Victory } from './candidacy.js';
+import type { ElectionWin } from './candidacy.js';
 import { hasMember, type GroupMember, type GroupRecord, type Membership } from './group-record.js';
 import type { VoterPolicy } from './membership-change.js';
-import type { ServerFacts } from './steps.js';
+import type { ServerFacts } from './machine-types.js';
 import { termAfter } from './term.js';
 import type { VoterState } from './voter-state.js';
 
@@ -24,7 +24,7 @@ export function foundingRecord(member: VoterState, facts: ServerFacts, group = m
 }
 
 /** Puts this server's new id in place of the former id whose group file it has inherited. That changes no quorum. */
-function withOwnId({ acknowledgements, members }: Membership, { id, persistent }: VoterState): Membership {
+function withLocalId({ acknowledgements, members }: Membership, { id, persistent }: VoterState): Membership {
   const voter = [id, ...persistent.inheritedIds].find((each) =>
     hasMember({ acknowledgements, members }, each),
   );
@@ -35,30 +35,30 @@ function withOwnId({ acknowledgements, members }: Membership, { id, persistent }
 export function successorRecord(
   member: VoterState,
   facts: ServerFacts,
-  victory: Victory,
+  victory: ElectionWin,
   policy: VoterPolicy,
 ): GroupRecord {
-  const { record, term, manner } = victory;
+  const { record, term, winnerKind } = victory;
   const { id } = member;
   const { acknowledgements, members } = record;
   // A master is always in sync.
-  const away = record.away.filter((each) => !member.isOwn(each));
+  const away = record.away.filter((each) => !member.isLocalId(each));
   const since = away.length === record.away.length ? record.since : member.history(facts);
   const next = { ...record, term, version: 1, master: id, away, since };
-  if (manner === 'member') {
+  if (winnerKind === 'member') {
     const { former } = record;
-    return { ...next, ...withOwnId(record, member), former: former && withOwnId(former, member) };
+    return { ...next, ...withLocalId(record, member), former: former && withLocalId(former, member) };
   }
   // Drop a member whose machine this server has replaced, because it would only raise the number of votes that the next candidate needs. It
   // stays in the former membership, so nothing is lost if it turns out to be alive.
   const isPredecessor = (each: GroupMember): boolean =>
-    member.isOwn(each.id) || policy.isPredecessor(victory, facts, each);
+    member.isLocalId(each.id) || policy.isPredecessor(victory, facts, each);
   // A server without replicas does not know its own address.
   const recorded = members.find(
     (each) => isPredecessor(each) && each.host !== '' && !record.witnesses.includes(each.id),
   );
   const self = { ...(recorded ?? facts.address), id, name: record.list && facts.declaration?.name };
-  if (manner === 'alone')
+  if (winnerKind === 'alone')
     return { ...next, members: [self], former: null, witnesses: [], away: [], since: null };
   const others = members.filter((each) => !isPredecessor(each));
   const replaced = others.length === members.length ? policy.displacedBy(victory) : undefined;

@@ -5,12 +5,18 @@
  * repeats the handshake whenever that introduction is out of date, for example after durable mode was switched on or off.
  */
 import { isSameAddress } from './addresses.js';
-import type { GroupAnswer } from './answer.js';
-import { follow, followingRefusal, hasDissolved, isOtherGroup, type FollowingRefusal } from './following.js';
+import type { VoterStatus } from './voter-status.js';
+import {
+  follow,
+  followingRefusal,
+  hasDissolved,
+  isOtherGroup,
+  type FollowingRefusal,
+} from './follow-rules.js';
 import type { GroupMember, GroupRecord } from './group-record.js';
-import { compareHistories } from './history.js';
+import { compareHistories } from './history-position.js';
 import { isFormed } from './quorum.js';
-import type { ServerFacts, Step } from './steps.js';
+import type { ServerFacts, Step } from './machine-types.js';
 import { compareTerms, type MemberId } from './term.js';
 import type { VoterState } from './voter-state.js';
 
@@ -23,7 +29,7 @@ interface Introduction {
 
 export class Follower {
   /** The introduction of the master that this replica last accepted; null if that master is not in durable mode. */
-  master: GroupAnswer | null = null;
+  master: VoterStatus | null = null;
   /** The id of the last accepted master, as long as this replica follows the same address. */
   masterId: MemberId | undefined = undefined;
   /** Why this replica has refused its master in the last handshake; null if it has not. */
@@ -45,7 +51,7 @@ export class Follower {
   }
 
   /** This server follows another address, or none. */
-  noteNewMaster(): void {
+  onMasterChanged(): void {
     this.masterId = undefined;
     this.#isSentToWorkingGroup = false;
     this.masterUnableSinceMs = null;
@@ -61,21 +67,21 @@ export class Follower {
    * Handles the introduction of the successor in a switchover, so that this server can acknowledge its first write without a second
    * handshake.
    */
-  takeSuccessor(step: Step, own: GroupAnswer, successor: GroupAnswer): void {
+  onSuccessorIntroduction(step: Step, localStatus: VoterStatus, successor: VoterStatus): void {
     this.#successorId = successor.id;
-    this.takeIntroduction(step, own, successor);
+    this.onMasterIntroduction(step, localStatus, successor);
   }
 
-  takeIntroduction(step: Step, own: GroupAnswer, introduction: GroupAnswer | null): void {
+  onMasterIntroduction(step: Step, localStatus: VoterStatus, introduction: VoterStatus | null): void {
     const { member } = this;
-    const isDissolved = introduction !== null && hasDissolved(introduction, own);
+    const isDissolved = introduction !== null && hasDissolved(introduction, localStatus);
     if (isDissolved) member.forgetGroup();
     // A master without durable mode introduces itself only to report that its group was dissolved.
     const master = isDissolved && introduction.record === null ? null : introduction;
-    const self = { ...own, record: member.record, promised: member.promised };
+    const self = { ...localStatus, record: member.record, promised: member.promised };
     const isSuccessor = master?.id === this.#successorId;
     const { master: followed } = step.facts;
-    const behind = master === null ? null : step.policy.masterBehind(self, master);
+    const behind = master === null ? null : step.policy.masterBeyondUpstream(self, master);
     // A replica now has the master's address. It may follow this server, and such a cycle would never look for a master.
     const isMasterGone =
       !isSuccessor && behind !== null && followed !== null && isSameAddress(behind, followed);
@@ -98,7 +104,7 @@ export class Follower {
     if (behind !== null) follow(step, behind);
   }
 
-  takeRecord(step: Step, record: GroupRecord): void {
+  onRecord(step: Step, record: GroupRecord): void {
     const group = this.master?.record?.group;
     if (group !== undefined && group !== record.group) {
       // The master had another group before the handshake, or has founded one since. The next handshake shows which.
@@ -114,21 +120,21 @@ export class Follower {
     // Durable mode was switched on at the master after the handshake.
     if (this.master === null) return this.#reconnect(step);
     // Reconnect, because only the introduction of a leading master gives the offset at which this replica is intact again.
-    if (!this.member.isWhole && this.#wasElectedSince(this.master, record)) this.#reconnect(step);
+    if (!this.member.isIntact && this.#wasElectedSince(this.master, record)) this.#reconnect(step);
   }
 
   /** Whether the upstream server started this record's term after its introduction. */
-  #wasElectedSince({ id, isMaster, promised }: GroupAnswer, record: GroupRecord): boolean {
-    const order = compareTerms(record.term, promised);
-    return record.master === (this.#successorId ?? id) && (isMaster ? order > 0 : order >= 0);
+  #wasElectedSince({ id, isMaster, promised }: VoterStatus, record: GroupRecord): boolean {
+    const comparison = compareTerms(record.term, promised);
+    return record.master === (this.#successorId ?? id) && (isMaster ? comparison > 0 : comparison >= 0);
   }
 
-  noteSynchronised(step: Step): void {
+  onSynchronised(step: Step): void {
     const { member, master } = this;
     // A snapshot includes the master's record.
     if (member.isDiscarded && master !== null && master.record !== null)
       member.adopt(master.record, step.facts.offset);
-    member.noteSynchronised();
+    member.onSynchronised();
     // A promise to ignore the master does not interrupt a snapshot transfer, so it takes effect now.
     const isIgnored =
       master !== null &&
@@ -138,8 +144,8 @@ export class Follower {
   }
 
   /** The offset at which this recovering replica becomes intact; Infinity if it is intact, or has no leading master. */
-  get wholeAtOffset(): number {
-    return this.member.isWhole || this.master?.isMaster !== true ? Infinity : this.master.history.offset;
+  get intactAtOffset(): number {
+    return this.member.isIntact || this.master?.isMaster !== true ? Infinity : this.master.history.offset;
   }
 
   /** This replica has what its leading master had at the handshake. */
@@ -175,13 +181,13 @@ export class Follower {
   advance(step: Step): void {
     const { record } = this.member;
     if (record !== null) this.member.amend(this.withMasterHost(record, step.facts));
-    if (this.#isCaughtUp(step.facts)) this.member.noteWhole();
+    if (this.#isCaughtUp(step.facts)) this.member.markIntact();
     if (step.facts.isLinkUp && this.#isOutOfDate(step.facts)) this.#reconnect(step);
   }
 
   #isOutOfDate(facts: ServerFacts): boolean {
-    const [told, now] = [this.#introduced, this.#introduction(facts)];
-    return told?.id !== now?.id || told?.cannotSave !== now?.cannotSave || told?.isHeir !== now?.isHeir;
+    const [sent, now] = [this.#introduced, this.#introduction(facts)];
+    return sent?.id !== now?.id || sent?.cannotSave !== now?.cannotSave || sent?.isHeir !== now?.isHeir;
   }
 
   #introduction(facts: ServerFacts): Introduction | null {

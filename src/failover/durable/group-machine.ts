@@ -10,24 +10,24 @@
  * membership record (group-record.ts), which the leader appends to the stream and changes by joint consensus (leader.ts). A server leads
  * only after it has won an election, or when it founds a new group. A candidate first runs a pre-vote, which disturbs nobody, and then
  * collects promises: persisted votes to ignore the masters of earlier terms (candidacy.ts, voter.ts). It wins with a quorum of promises if
- * the responses also prove that it has every acknowledged write (succession.ts), and it leads when the old master's read lease has expired.
+ * the responses also prove that it has every acknowledged write (election-rule.ts), and it leads when the old master's read lease has expired.
  * A policy (policy.ts) decides when to campaign and whom to follow. It can delay or veto an election, but cannot win one.
  *
  * This file has the roles (follower, elected, saving, leader, deposed) and the transitions between them. The machine is pure: `step` takes
- * an event, the time and the server's facts, and returns the state to persist and the actions to perform (steps.ts). An action that depends
+ * an event, the time and the server's facts, and returns the state to persist and the actions to perform (machine-types.ts). An action that depends
  * on persisted state is returned only after the event `persisted`.
  */
-import type { GroupAnswer } from './answer.js';
-import { Candidacy, type Defeat, type Victory } from './candidacy.js';
+import type { VoterStatus } from './voter-status.js';
+import { Candidacy, type ElectionLoss, type ElectionWin } from './candidacy.js';
 import { CatchUp } from './catch-up.js';
 import { ElectionTimer } from './election-timer.js';
 import { foundingRecord, successorRecord } from './first-record.js';
 import { Follower } from './follower.js';
-import { hasDissolved, yieldsToOtherGroup } from './following.js';
+import { hasDissolved, yieldsToOtherGroup } from './follow-rules.js';
 import type { GroupRecord } from './group-record.js';
 import { invariant } from './invariant.js';
 import { Leader } from './leader.js';
-import type { Campaign, Core, MasterOccasion, Policy } from './policy.js';
+import type { Campaign, MachineView, CampaignTrigger, Policy } from './policy.js';
 import { Poller } from './poll.js';
 import { SeenPeers } from './seen-peers.js';
 import type {
@@ -36,15 +36,15 @@ import type {
   GroupEvent,
   GroupOutput,
   GroupRandom,
-  Moment,
+  TimedFacts,
   ServerFacts,
   Step,
-} from './steps.js';
-import { describeSuccessionRefusal, lacksAnswers, type SuccessionRefusal } from './succession.js';
+} from './machine-types.js';
+import { describeElectionRefusal, lacksResponses, type ElectionRefusal } from './election-rule.js';
 import { compareTerms, forcedTermAfter, NO_TERM, type MemberId, type Term } from './term.js';
-import { GIVE_UP_MS, REFUSAL_REPORT_MS } from './times.js';
+import { GIVE_UP_MS, REFUSAL_REPORT_MS } from './timeouts.js';
 import { Voter } from './voter.js';
-import type { Wait } from './wait.js';
+import type { Wait } from './wait-reason.js';
 import { VoterState } from './voter-state.js';
 
 /**
@@ -66,7 +66,7 @@ type Role =
   /** A replica, or any server without durable mode. */
   | { readonly kind: 'follower' }
   /** The server has won an election, and waits for its promotion. */
-  | { readonly kind: 'elected'; readonly victory: Victory; readonly isForced: boolean }
+  | { readonly kind: 'elected'; readonly victory: ElectionWin; readonly isForced: boolean }
   /**
    * The master is persisting its first record, which names it by an id that the other members do not know. They may need that id's vote as
    * soon as they have the record, even after a crash of this server.
@@ -97,18 +97,18 @@ const STEPS_DOWN: GroupAction = {
 const FOLLOWER: Role = { kind: 'follower' };
 const DEPOSED: Role = { kind: 'deposed' };
 
-export class GroupMachine implements Core {
+export class GroupMachine implements MachineView {
   readonly member: VoterState;
   readonly follower: Follower;
   readonly voter: Voter;
   readonly timer = new ElectionTimer();
   readonly policyFor: (facts: ServerFacts) => Policy;
   /** Why the last attempt to become master was refused; null after a success. */
-  refusal: SuccessionRefusal | null = null;
+  refusal: ElectionRefusal | null = null;
   /** The voters that were missing in the last election; null once this server has led or followed. */
-  lacking: Wait | null = null;
+  missingVoters: Wait | null = null;
   /** This server has won an election that an operator or sentinel requested, and has followed no other master since. */
-  wasOrdered = false;
+  wasPromotedOnRequest = false;
   #role: Role = FOLLOWER;
   #hasStarted = false;
   #isEnabled = false;
@@ -121,7 +121,7 @@ export class GroupMachine implements Core {
   /** When this master next campaigns, or founds a new group. */
   #campaignAtMs = Infinity;
   /** The last campaign of this master lacked responses, so a replica that connects may be the missing voter. */
-  #lacksAnswers = false;
+  #lacksResponses = false;
   /** This master has stepped down, and has neither led nor followed since. */
   #hasSteppedDown = false;
   readonly #seen = new SeenPeers();
@@ -130,7 +130,7 @@ export class GroupMachine implements Core {
 
   constructor(
     readonly random: GroupRandom,
-    policiesOf: (core: Core) => (facts: ServerFacts) => Policy,
+    policiesOf: (core: MachineView) => (facts: ServerFacts) => Policy,
   ) {
     this.member = new VoterState(random);
     this.follower = new Follower(this.member);
@@ -140,7 +140,7 @@ export class GroupMachine implements Core {
   }
 
   get refusalText(): string {
-    return this.refusal === null ? '' : describeSuccessionRefusal(this.refusal);
+    return this.refusal === null ? '' : describeElectionRefusal(this.refusal);
   }
 
   /** Null unless this server leads its group. */
@@ -169,11 +169,11 @@ export class GroupMachine implements Core {
     return Math.min(roleMs, this.#poller.wakeAtMs, this.member.saves.wakeAtMs);
   }
 
-  answer(moment: Moment): GroupAnswer {
-    const { facts } = moment;
+  status(context: TimedFacts): VoterStatus {
+    const { facts } = context;
     return {
       isMaster: this.leader !== null,
-      hasLostMaster: this.policyFor(facts).hasLostMaster(moment),
+      hasLostMaster: this.policyFor(facts).hasLostMaster(context),
       isUnable: (this.leader?.isUnable ?? this.#hasSteppedDown) || undefined,
       isEmpty: facts.isEmpty || undefined,
       wasBehind: this.timer.behindAtMs !== null,
@@ -185,7 +185,7 @@ export class GroupMachine implements Core {
 
   step(event: GroupEvent, nowMs: number, facts: ServerFacts): GroupOutput {
     const step: Step = { nowMs, facts, policy: this.policyFor(facts), actions: [] };
-    this.member.saves.pace.fsyncMs = facts.usualFsyncMs ?? 0;
+    this.member.saves.diskLatency.fsyncMs = facts.usualFsyncMs ?? 0;
     if (this.#hasStarted) this.#followSetting(step, 'doubt');
     this.#handle(step, event);
     this.#advance(step, LINK_EVENTS.has(event.kind));
@@ -220,19 +220,20 @@ export class GroupMachine implements Core {
       case 'look':
         return;
       case 'persisted':
-        return this.#notePersisted(step, event.error);
+        return this.#onPersisted(step, event.error);
       case 'campaign':
-        return this.#takeRequest(step, event);
+        return this.#onCampaignRequest(step, event);
       case 'loss-accepted':
         return this.#acceptLoss(step);
       case 'promoted':
-        return this.#notePromoted(step);
+        return this.#onPromoted(step);
       case 'demoted':
-        return this.#noteDemoted(step);
+        return this.#onDemoted(step);
       case 'left':
         return this.#leave(step);
       case 'vote-requested':
-        if (this.voter.takeRequest(step, event.request, event.term)) this.timer.promisedAtMs = step.nowMs;
+        if (this.voter.handleVoteRequest(step, event.request, event.term))
+          this.timer.promisedAtMs = step.nowMs;
         return;
       case 'leader-announced':
         if (this.#isEnabled) policy.onLeaderAnnounced(step, event.record, event.peerHost);
@@ -240,42 +241,42 @@ export class GroupMachine implements Core {
       case 'candidate-seen':
         return policy.onCandidateSeen(step, event.address);
       case 'answered':
-        return this.#poller.take(step, event.poll, event.address, event.result, event.peerHost);
+        return this.#poller.onResponse(step, event.poll, event.address, event.result, event.peerHost);
       case 'appended':
-        return this.leader?.noteAppended(event.offset);
+        return this.leader?.onAppended(event.offset);
       case 'record-received':
-        if (this.#isEnabled) follower.takeRecord(step, event.record);
+        if (this.#isEnabled) follower.onRecord(step, event.record);
         return;
       case 'handshake-begun':
         return follower.beginHandshake(facts);
       case 'master-introduced':
         if (!this.#isEnabled) return;
-        follower.takeIntroduction(step, this.answer(step), event.master);
-        return this.#seen.noteGroup(event.master?.record ?? null);
+        follower.onMasterIntroduction(step, this.status(step), event.master);
+        return this.#seen.recordGroup(event.master?.record ?? null);
       case 'successor-introduced':
-        if (this.#isEnabled) follower.takeSuccessor(step, this.answer(step), event.successor);
+        if (this.#isEnabled) follower.onSuccessorIntroduction(step, this.status(step), event.successor);
         return;
       case 'replica-introduced':
-        this.#noteReplica(step, event.replica);
-        if (this.#isEnabled) this.#seen.noteGroup(event.replica.record);
+        this.#onReplicaIntroduced(step, event.replica);
+        if (this.#isEnabled) this.#seen.recordGroup(event.replica.record);
         return;
       case 'dataset-discarded':
-        return member.noteDatasetDiscarded();
+        return member.onDatasetDiscarded();
       case 'reloaded':
-        return member.noteReloaded(event.dataset, event.isIntact);
+        return member.onReloaded(event.dataset, event.isIntact);
       case 'synchronised':
         policy.onSynchronised?.();
-        this.lacking = null;
-        return follower.noteSynchronised(step);
+        this.missingVoters = null;
+        return follower.onSynchronised(step);
       case 'caught-up':
-        return this.#catchUp.noteSynchronised(step);
+        return this.#catchUp.onSynchronised(step);
     }
   }
 
   /** Takes all steps that the time and the present state allow. */
   #advance(step: Step, isInsideLink: boolean): void {
     const { member } = this;
-    if (member.saves.noteTime(step.nowMs)) step.actions.push(STALLED);
+    if (member.saves.detectStall(step.nowMs)) step.actions.push(STALLED);
     if (step.nowMs >= (this.timer.behindAtMs ?? Infinity) + REFUSAL_REPORT_MS) this.timer.behindAtMs = null;
     if (!isInsideLink) this.#poller.advance(step);
     this.#watchMaster(step, isInsideLink);
@@ -294,7 +295,7 @@ export class GroupMachine implements Core {
       step.actions.push(STEPS_DOWN);
       this.#becomeDeposed(step);
       this.#hasSteppedDown = true;
-      this.timer.noteStepDown();
+      this.timer.onStepDown();
     }
     const role = this.#role;
     const record = role.kind === 'saving' ? role.record : this.leader?.record;
@@ -303,8 +304,8 @@ export class GroupMachine implements Core {
       this.#becomeLeader(step, role.record, role.isForced, role.voters);
     }
     this.follower.advance(step);
-    if (this.#hasStarted) member.followLog(step.facts);
-    this.voter.advance(step, () => this.answer(step));
+    if (this.#hasStarted) member.updateClaim(step.facts);
+    this.voter.advance(step, () => this.status(step));
   }
 
   #watchMaster(step: Step, isInsideLink: boolean): void {
@@ -313,7 +314,7 @@ export class GroupMachine implements Core {
       this.timer.pollAtMs = Infinity;
       return;
     }
-    this.timer.noteStream(step);
+    this.timer.onStream(step);
     const campaign = step.policy.watchMaster(step);
     if (campaign !== null && !isInsideLink && this.#candidacy === null) this.#campaign(campaign, record);
   }
@@ -326,9 +327,9 @@ export class GroupMachine implements Core {
     const candidacy = this.#candidacy;
     const outcome = candidacy?.advance(step) ?? null;
     if (candidacy === null || outcome === null) return;
-    this.lacking = candidacy.lacking(step, outcome);
+    this.missingVoters = candidacy.missingVoters(step, outcome);
     if (outcome.kind === 'lost' && outcome.ahead !== undefined && outcome.master === null)
-      this.#catchUp.noteDefeat(step, outcome.ahead);
+      this.#catchUp.onElectionLost(step, outcome.ahead);
     const textBefore = this.refusalText;
     this.#endCandidacy(step, outcome.kind === 'won' ? null : outcome.why);
     candidacy.campaign.conclude(step, outcome);
@@ -345,7 +346,7 @@ export class GroupMachine implements Core {
     }
   }
 
-  #takeRequest(step: Step, event: CampaignRequest): void {
+  #onCampaignRequest(step: Step, event: CampaignRequest): void {
     const { request } = event;
     const { record } = this.member;
     if (this.#isEnabled && record !== null) {
@@ -359,9 +360,9 @@ export class GroupMachine implements Core {
     step.actions.push({ do: 'campaign-ended', request, refusal: isRefused ? this.refusalText : null });
   }
 
-  #endCandidacy(step: Step, why: SuccessionRefusal | null = { kind: 'cancelled' }): void {
+  #endCandidacy(step: Step, why: ElectionRefusal | null = { kind: 'cancelled' }): void {
     if (this.#candidacy === null) return;
-    const refusal = why === null ? null : describeSuccessionRefusal(why);
+    const refusal = why === null ? null : describeElectionRefusal(why);
     this.#candidacy = null;
     this.#poller.end(step);
     for (const request of this.#requests.splice(0))
@@ -378,47 +379,47 @@ export class GroupMachine implements Core {
       (orphan?.history ?? member.history(step.facts)).term,
     ]);
     member.promise(term);
-    const victory: Victory = {
+    const victory: ElectionWin = {
       kind: 'won',
       term,
       record: member.record ?? foundingRecord(member, step.facts, orphan?.group),
-      manner: 'alone',
+      winnerKind: 'alone',
       voters: [],
-      ownAddresses: [],
+      selfAddresses: [],
     };
     this.#setRole(step, { kind: 'elected', victory, isForced: true });
   }
 
-  #notePromoted(step: Step): void {
+  #onPromoted(step: Step): void {
     this.follower.master = null;
-    this.follower.noteNewMaster();
+    this.follower.onMasterChanged();
     if (this.#isEnabled) this.#lead(step);
   }
 
-  #noteDemoted(step: Step): void {
+  #onDemoted(step: Step): void {
     if (this.leader !== null || this.isCampaigning) step.actions.push({ do: 'announce' });
-    this.timer.noteMaster(step.nowMs);
+    this.timer.onMasterFound(step.nowMs);
     this.timer.pollAtMs = Infinity;
-    this.follower.noteNewMaster();
+    this.follower.onMasterChanged();
     this.#becomeFollower(step);
   }
 
   /** This server is a master. It leads if it has won an election that is still valid, and campaigns otherwise. */
-  #lead(step: Step, occasion: MasterOccasion = 'doubt'): void {
+  #lead(step: Step, trigger: CampaignTrigger = 'doubt'): void {
     const { member } = this;
     const role = this.#role;
-    member.freeze(step.facts);
+    member.freezeHistory(step.facts);
     // A cluster node may have started another candidacy before its promotion, and that candidacy's term would end the term just won.
     this.#endCandidacy(step);
     if (role.kind !== 'elected' || !this.#isPromised(role.victory.term)) {
       this.#setRole(step, DEPOSED);
-      this.#campaignAsMaster(step, occasion);
+      this.#campaignAsMaster(step, trigger);
       return;
     }
     const record = successorRecord(member, step.facts, role.victory, step.policy.voters);
     const { isForced } = role;
     const { voters } = role.victory;
-    if (role.victory.manner === 'member') this.#becomeLeader(step, record, isForced, voters);
+    if (role.victory.winnerKind === 'member') this.#becomeLeader(step, record, isForced, voters);
     else
       this.#setRole(step, {
         kind: 'saving',
@@ -429,11 +430,11 @@ export class GroupMachine implements Core {
       });
   }
 
-  #campaignAsMaster(step: Step, occasion: MasterOccasion): void {
+  #campaignAsMaster(step: Step, trigger: CampaignTrigger): void {
     const { member } = this;
     const { record } = member;
     this.#campaignAtMs = Infinity;
-    if (record !== null) this.#campaign(step.policy.campaignOfMaster(occasion), record, this.#replicaPromise);
+    if (record !== null) this.#campaign(step.policy.campaignOfMaster(trigger), record, this.#replicaPromise);
     else if (!step.policy.mayFoundGroup(step.facts)) {
       this.refusal = { kind: 'no-member' };
       this.#becomeDeposed(step);
@@ -441,9 +442,9 @@ export class GroupMachine implements Core {
   }
 
   /** This master has lost its election. */
-  #yield(step: Step, defeat: Defeat, isNewRefusal: boolean): void {
+  #yield(step: Step, defeat: ElectionLoss, isNewRefusal: boolean): void {
     this.#becomeDeposed(step);
-    this.#lacksAnswers = lacksAnswers(defeat.why);
+    this.#lacksResponses = lacksResponses(defeat.why);
     if (!step.policy.followWinner(step, defeat) && isNewRefusal) {
       const text = `This server does not lead its durable group: ${this.refusalText}.`;
       step.actions.push({ do: 'log', level: 'warning', text });
@@ -459,7 +460,7 @@ export class GroupMachine implements Core {
     );
     this.#setRole(step, DEPOSED);
     this.#role = { kind: 'leader', leader: new Leader(member, this.#poller, step, record, voters), isForced };
-    this.refusal = this.lacking = null;
+    this.refusal = this.missingVoters = null;
     const text = `This server leads its durable group in term ${record.term.number}.`;
     step.actions.push({ do: 'log', level: 'notice', text }, { do: 'announce' });
   }
@@ -471,7 +472,7 @@ export class GroupMachine implements Core {
   }
 
   #becomeFollower(step: Step): void {
-    this.wasOrdered = false;
+    this.wasPromotedOnRequest = false;
     this.#endCandidacy(step);
     this.#setRole(step, FOLLOWER);
   }
@@ -481,29 +482,33 @@ export class GroupMachine implements Core {
     if (this.#candidacy === null) this.#poller.end(step);
     this.member.proposal = null;
     this.#campaignAtMs = Infinity;
-    this.#lacksAnswers = false;
+    this.#lacksResponses = false;
     this.#hasSteppedDown &&= role.kind === 'deposed';
     this.#role = role;
   }
 
-  #noteReplica(step: Step, replica: GroupAnswer): void {
+  #onReplicaIntroduced(step: Step, replica: VoterStatus): void {
     const { member, leader } = this;
-    const isFellow = replica.record !== null && replica.record.group === member.record?.group;
-    if (leader === null && !step.facts.isLinkUp && isFellow && replica.local !== undefined)
-      member.noteAddressHint(replica.local);
-    if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.answer(step), replica)) return;
-    this.#seen.noteReplica(replica);
-    const own = member.record;
-    const other = replica.record?.group === own?.group ? null : replica.record;
+    const isSameGroup = replica.record !== null && replica.record.group === member.record?.group;
+    if (leader === null && !step.facts.isLinkUp && isSameGroup && replica.local !== undefined)
+      member.recordAddressHint(replica.local);
+    if (!this.#isEnabled || step.facts.master !== null || hasDissolved(this.status(step), replica)) return;
+    this.#seen.recordReplica(replica);
+    const localRecord = member.record;
+    const other = replica.record?.group === localRecord?.group ? null : replica.record;
     const isForced = 'isForced' in this.#role && this.#role.isForced;
-    if (other !== null && yieldsToOtherGroup(this.answer(step), replica, this.#seen.replicas, isForced)) {
+    if (other !== null && yieldsToOtherGroup(this.status(step), replica, this.#seen.replicas, isForced)) {
       this.#standAside(step);
     } else if (leader !== null && other === null && compareTerms(replica.promised, member.promised) > 0) {
       // A replica of this group ignores this master until the master has a later term. The replica's reconnections must not delay the
       // campaign.
       if (this.#campaignAtMs === Infinity) this.#campaignAtMs = step.nowMs + step.policy.retryMs();
       this.#replicaPromise = replica.promised;
-    } else if (this.#lacksAnswers && own !== null && compareTerms(replica.promised, member.promised) <= 0) {
+    } else if (
+      this.#lacksResponses &&
+      localRecord !== null &&
+      compareTerms(replica.promised, member.promised) <= 0
+    ) {
       // Campaign immediately, unless the replica has promised a later term, which means that another candidate is at work.
       this.#campaignAtMs = Math.min(this.#campaignAtMs, step.nowMs);
     }
@@ -529,25 +534,25 @@ export class GroupMachine implements Core {
   }
 
   /** Switches durable mode on or off when `min-replicas-to-acknowledge` has changed. */
-  #followSetting(step: Step, occasion: MasterOccasion): void {
+  #followSetting(step: Step, trigger: CampaignTrigger): void {
     const isEnabled = step.facts.acknowledgements > 0;
     if (isEnabled === this.#isEnabled) return;
     this.#isEnabled = isEnabled;
     if (isEnabled) {
-      if (step.facts.master === null) this.#lead(step, occasion);
+      if (step.facts.master === null) this.#lead(step, trigger);
       return;
     }
     const record = this.leader?.record;
     if (record !== undefined) {
       step.actions.push({ do: 'append', record: { ...record, acknowledgements: 0 } });
-      this.#seen.noteDissolved(record);
+      this.#seen.recordDissolved(record);
       for (const { link } of step.facts.replicas) step.actions.push({ do: 'count', link, id: null });
     }
     // Notify the sentinels, even if this master does not lead: while they consider it durable, they promote none of its non-durable
     // replicas.
     if (step.facts.master === null) step.actions.push({ do: 'announce' });
     this.#leave(step);
-    this.member.thaw();
+    this.member.unfreezeHistory();
   }
 
   #leave(step: Step): void {
@@ -555,14 +560,14 @@ export class GroupMachine implements Core {
     this.follower.master = null;
     this.follower.refusal = null;
     this.#seen.hasMetGroup = false;
-    this.follower.noteNewMaster();
+    this.follower.onMasterChanged();
     if (this.member.record !== null) this.member.leaveGroup();
     else if (this.member.promised.number > 0) this.member.forgetGroup();
     // A master founds a new group, unless it becomes a replica in this event loop turn.
     if (this.#isEnabled && step.facts.master === null) this.#becomeDeposed(step, 1);
   }
 
-  #notePersisted({ nowMs, actions }: Step, error: string | null): void {
+  #onPersisted({ nowMs, actions }: Step, error: string | null): void {
     const { saves } = this.member;
     if (error !== null && !saves.isFailing) {
       const text = `${error}. Until that succeeds, this server cannot take part in failovers or membership changes.`;

@@ -8,8 +8,8 @@
  * needs a quorum of both. When the joint record is committed, a second record names the new members alone.
  */
 import * as v from 'valibot';
-import { nameListShape, type NameList } from './declaration.js';
-import { writtenHistory, type HistoryPosition } from './history.js';
+import { nameListShape, type DesiredMembers } from './declaration.js';
+import { serializeHistory, type HistoryPosition } from './history-position.js';
 import { compareTerms, formatTerm, parseMemberId, type MemberId, type Term } from './term.js';
 import {
   countShape,
@@ -40,7 +40,7 @@ export interface GroupMember extends MemberAddress {
 }
 
 /** The last agreed desired membership (policies/declared-voters.ts). */
-export interface VoterList extends NameList {
+export interface VoterList extends DesiredMembers {
   /** The voters that were removed from the list, the latest first. They get no vote as unlisted newcomers. */
   readonly dismissed: readonly MemberId[];
 }
@@ -103,11 +103,11 @@ export function hasMember({ members }: Membership, id: MemberId): boolean {
  * Whether `min-replicas-to-acknowledge` demands more acknowledgements than the record. With declared voters the setting only follows the
  * record.
  */
-export function lacksSetting({ list, acknowledgements }: GroupRecord, setting: number): boolean {
+export function isBelowConfiguredQuorum({ list, acknowledgements }: GroupRecord, setting: number): boolean {
   return list === undefined && acknowledgements < setting;
 }
 
-interface WrittenMembership {
+interface SerializedMembership {
   readonly acknowledgements: number;
   readonly members: readonly string[];
   /** The local addresses by id. They have a field of their own, because stored records have `members` without them. */
@@ -121,16 +121,16 @@ export function formatRecord(record: GroupRecord): string {
     term: formatTerm(term),
     version,
     master,
-    ...written(record),
-    ...(former === null ? {} : { former: written(former) }),
+    ...serializeMembership(record),
+    ...(former === null ? {} : { former: serializeMembership(former) }),
     ...(rules === 1 ? {} : { rules }),
-    ...(since === null ? {} : { witnesses, away, since: writtenHistory(since) }),
-    list: writtenList(record),
+    ...(since === null ? {} : { witnesses, away, since: serializeHistory(since) }),
+    list: serializeVoterList(record),
   });
 }
 
 /** All of rules 3 is in one field. The record's own `rules` is never 3. */
-function writtenList(record: GroupRecord): object | undefined {
+function serializeVoterList(record: GroupRecord): object | undefined {
   const voters = Object.fromEntries(allMembers(record).map(({ id, name }) => [id, name]));
   return record.list && { rules: 3, ...record.list, voters };
 }
@@ -191,7 +191,7 @@ export function parseAddress(text: unknown): MemberAddress | null {
     : { host: text.slice(0, colon), port };
 }
 
-function written({ acknowledgements, members }: Membership): WrittenMembership {
+function serializeMembership({ acknowledgements, members }: Membership): SerializedMembership {
   const locals = members.flatMap(({ id, local }) =>
     local === undefined ? [] : [[id, formatAddress(local)]],
   );

@@ -12,7 +12,7 @@ import {
   parseStoredTerm,
   storedTerm,
   type HistoryPosition,
-} from './history.js';
+} from './history-position.js';
 import { compareTerms, isForcedSince, type MemberId, type Term } from './term.js';
 
 /** The offsets of one replication id from which the master can continue the stream. */
@@ -23,7 +23,7 @@ export interface ResumableRange {
 }
 
 /** A position in the replication stream, as a position mark in the AOF records it. */
-export interface Mark {
+export interface PositionMark {
   readonly replid: string;
   readonly offset: number;
   readonly term?: string;
@@ -49,7 +49,7 @@ export class HistoryOffer {
 
   /** Null for any other reply, such as an error. */
   static parse(text: string): HistoryOffer | null {
-    const [, stored, kept, settling, away, rest] = HEAD.exec(text) ?? [];
+    const [, stored, kept, settling, away, rangesText] = HEAD.exec(text) ?? [];
     const group = groupOfStoredTerm(stored);
     if (group === null) return null;
     return new HistoryOffer({
@@ -58,7 +58,7 @@ export class HistoryOffer {
       keptOffset: Number(kept),
       isSettling: settling === '1',
       isAway: away === '1',
-      ranges: Array.from(rest.matchAll(RANGE), ([, replid, first, last]) => {
+      ranges: Array.from(rangesText.matchAll(RANGE), ([, replid, first, last]) => {
         return { replid, first: Number(first), last: Number(last) };
       }),
     });
@@ -79,7 +79,7 @@ export class HistoryOffer {
     return this.fields.group === group && compareTerms(this.fields.term, promised) >= 0;
   }
 
-  resumesFrom({ replid, offset }: Mark): boolean {
+  resumesFrom({ replid, offset }: PositionMark): boolean {
     return this.fields.ranges.some(
       (range) => range.replid === replid && offset >= range.first && offset <= range.last,
     );
@@ -93,13 +93,13 @@ export class HistoryOffer {
     return term.number > 0 && compareTerms(term, this.fields.term) < 0;
   }
 
-  allowsCutAt({ offset }: Mark): boolean {
+  allowsTruncationAt({ offset }: PositionMark): boolean {
     return offset >= this.fields.keptOffset;
   }
 
   /** An operator has forced a master since this mark, so the writes after it may have been acknowledged. */
-  hasAcceptedLossSince(mark: Mark): boolean {
-    return isForcedSince(this.placeOf(mark).term, this.fields.term);
+  hasAcceptedLossSince(mark: PositionMark): boolean {
+    return isForcedSince(this.positionOf(mark).term, this.fields.term);
   }
 
   /**
@@ -107,12 +107,12 @@ export class HistoryOffer {
    * @param write the first write in the server's AOF that the master lacks
    * @param acknowledged the last write that the server has acknowledged as a master
    */
-  lacksAcknowledged(write: Mark | null, acknowledged: Omit<Mark, 'replid'> | null): boolean {
+  lacksAcknowledged(write: PositionMark | null, acknowledged: Omit<PositionMark, 'replid'> | null): boolean {
     if (write?.term === undefined || acknowledged === null) return false;
-    return compareHistories(this.placeOf(acknowledged), this.placeOf(write)) >= 0;
+    return compareHistories(this.positionOf(acknowledged), this.positionOf(write)) >= 0;
   }
 
-  placeOf({ term, offset }: Omit<Mark, 'replid'>): HistoryPosition {
+  positionOf({ term, offset }: Omit<PositionMark, 'replid'>): HistoryPosition {
     return { term: parseStoredTerm(term, this.fields.group), offset };
   }
 }

@@ -5,34 +5,39 @@
  * lead without polling the members that have the acknowledged writes. Nothing is acknowledged before a record of this term is committed.
  * While a later record is uncommitted, each write must satisfy the quorums of both.
  */
-import { haveOwnAddresses, isSameAddress } from './addresses.js';
+import { haveDistinctAddresses, isSameAddress } from './addresses.js';
 import {
   allMembers,
   hasMember,
-  lacksSetting,
+  isBelowConfiguredQuorum,
   membershipsOf,
   type GroupMember,
   type GroupRecord,
 } from './group-record.js';
-import type { HistoryPosition } from './history.js';
+import type { HistoryPosition } from './history-position.js';
 import { nextRecord, revertedRecord, type MembershipFacts } from './membership-change.js';
 import type { Poller } from './poll.js';
 import {
-  onlyCopyOf,
+  onlyInSyncServerOf,
   hasQuorum,
   isCommitted,
   isFormed,
   membersNeeded,
   requirementsOf,
   type Confirmations,
-  type Requirement,
+  type QuorumRequirement,
 } from './quorum.js';
 import { QuorumCheck } from './quorum-check.js';
 import { asMember, ReplicaTracker } from './replica-tracker.js';
-import type { GroupAction, ReplicaLink, ServerFacts, Step } from './steps.js';
+import type { GroupAction, ReplicaLink, ServerFacts, Step } from './machine-types.js';
 import type { MemberId } from './term.js';
-import { GATHERING_MS, RECONNECTION_MS, SHORT_ABSENCE_MS, SILENCE_MS } from './times.js';
-import { waitOfMaster, type Wait } from './wait.js';
+import {
+  INITIAL_MEMBERS_WAIT_MS,
+  RECONNECTION_MS,
+  SHORT_ABSENCE_MS,
+  REPLICA_SILENCE_MS,
+} from './timeouts.js';
+import { waitOfMaster, type Wait } from './wait-reason.js';
 import { WitnessTracker } from './witness-tracker.js';
 import type { VoterState } from './voter-state.js';
 
@@ -51,7 +56,7 @@ const IN_CONTACT: GroupAction = {
 
 export class Leader {
   /** The conditions for acknowledging a write. The array is replaced at each change. */
-  requirements: readonly Requirement[] = [];
+  requirements: readonly QuorumRequirement[] = [];
   /** The group cannot commit a record with the present ids, or has a later master. The master must campaign again. */
   mustCampaign = false;
   /** The master has been unable to acknowledge writes for as long as its policy allows. */
@@ -86,7 +91,7 @@ export class Leader {
   /** Ids of the record that no server will use again. */
   #retired = new Set<MemberId>();
   #heirs: ReadonlyMap<MemberId, MemberId> = new Map();
-  #lookAtMs = Infinity;
+  #nextCheckAtMs = Infinity;
 
   /** Starts the term with its first record. The promise for the term is on disk, unless the group is new. */
   constructor(
@@ -102,8 +107,8 @@ export class Leader {
     this.#quorumCheck = new QuorumCheck(member, poller, this.#witnesses);
     this.#record = firstRecord;
     this.#revision = member.adopt(firstRecord, facts.offset);
-    member.noteWhole();
-    member.thaw();
+    member.markIntact();
+    member.unfreezeHistory();
     this.#setRequirements();
     for (const { link } of facts.replicas) actions.push({ do: 'count', link, id: null });
     actions.push({ do: 'append', record: firstRecord });
@@ -151,14 +156,19 @@ export class Leader {
   }
 
   get wakeAtMs(): number {
-    return Math.min(this.#lookAtMs, this.#quorumCheck.wakeAtMs);
+    return Math.min(this.#nextCheckAtMs, this.#quorumCheck.wakeAtMs);
   }
 
   /** Whether the group goes on if any one of its servers fails now. */
   survivesFailure(nowMs: number, facts: ServerFacts): boolean {
     const record = this.#record;
     const isSettled = this.#isCommitted && record.former === null && this.member.proposal === null;
-    if (!isSettled || lacksSetting(record, facts.acknowledgements) || !haveOwnAddresses(record)) return false;
+    if (
+      !isSettled ||
+      isBelowConfiguredQuorum(record, facts.acknowledgements) ||
+      !haveDistinctAddresses(record)
+    )
+      return false;
     const working = this.#present(facts.replicas, nowMs).filter(
       ({ introduction, countedOffset, hasSavedRecords }) =>
         hasMember(record, introduction.id) &&
@@ -177,8 +187,8 @@ export class Leader {
     if (this.isEstablished && !this.isIsolated && this.#canAcknowledge(idsOf(present))) return null;
     const connected = this.#replicas
       .responsive(replicas, nowMs)
-      .map(({ address, introduction }) => ({ address, answer: introduction }));
-    const polled = [...connected, ...this.#quorumCheck.answers];
+      .map(({ address, introduction }) => ({ address, status: introduction }));
+    const polled = [...connected, ...this.#quorumCheck.responses];
     return waitOfMaster(this.#record, [...this.#absentSinceMs.keys()], polled, (returning, replaced) =>
       isCommitted(this.#record, {
         ...this.#confirmations(new Set([...this.#withWitness(present), ...returning])),
@@ -187,25 +197,25 @@ export class Leader {
     );
   }
 
-  noteAppended(offset: number): void {
+  onAppended(offset: number): void {
     this.#recordOffset = Math.min(this.#recordOffset, offset);
-    this.#replicas.noteAppended(offset);
+    this.#replicas.onAppended(offset);
   }
 
   advance(step: Step): void {
     const { nowMs, facts } = step;
     const hasJoined = this.#replicas.observe(step, this.#recordOffset);
     const responsive = this.#replicas.responsive(facts.replicas, nowMs);
-    if (hasJoined) this.#quorumCheck.hurry();
+    if (hasJoined) this.#quorumCheck.pollNow();
     const wasIsolated = this.isIsolated;
     this.#quorumCheck.advance(step, this.#record, responsive, this.#writesAlone);
     if (this.isIsolated !== wasIsolated) step.actions.push(this.isIsolated ? ISOLATED : IN_CONTACT);
-    this.#noteRetired(facts, responsive);
+    this.#updateRetired(facts, responsive);
     const present = this.#present(facts.replicas, nowMs);
-    this.#noteAbsent(step, present, responsive);
+    this.#updateAbsent(step, present, responsive);
     this.expected = this.expected.filter((id) => this.#absentSinceMs.has(id));
     this.#heirs = heirsAmong(present);
-    this.#noteCommitted(facts);
+    this.#updateCommitted(facts);
     if (this.#recordOffset !== Infinity && facts.mayAppend) {
       this.#changeMembers(step, present);
       if (this.#replicas.needsRecord) this.#append(step);
@@ -224,25 +234,25 @@ export class Leader {
       this.#replicas.hasUncounted ||
       hasNewcomer ||
       hasReturned ||
-      this.#quorumCheck.isShort;
+      this.#quorumCheck.lacksReplicas;
     this.#watchHealth(step);
     const deadlines = [
       ...responsive.map((replica) => this.#replicas.silentAtMs(replica, nowMs)),
       ...[...this.#absentSinceMs.values()].map((sinceMs) => sinceMs + SHORT_ABSENCE_MS),
       ...this.reconnecting(nowMs).map(([, sinceMs]) => sinceMs + RECONNECTION_MS),
-      this.#gatheringSinceMs + GATHERING_MS,
+      this.#gatheringSinceMs + INITIAL_MEMBERS_WAIT_MS,
       this.#stepDownAtMs,
     ];
-    this.#lookAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
+    this.#nextCheckAtMs = deadlines.filter((atMs) => atMs > nowMs).reduce((a, b) => Math.min(a, b), Infinity);
   }
 
   /**
    * Whether the voters know that only this server is in sync. They elect no master without it then, so it can replace them without their
    * consent.
    */
-  get #isOnlyCopy(): boolean {
+  get #isOnlyInSyncServer(): boolean {
     const record = this.#committed;
-    return record?.former === null && onlyCopyOf(record) !== null;
+    return record?.former === null && onlyInSyncServerOf(record) !== null;
   }
 
   get #writesAlone(): boolean {
@@ -272,13 +282,13 @@ export class Leader {
     this.mustStepDown = hasSuccessor && nowMs >= this.#stepDownAtMs;
   }
 
-  #noteCommitted(facts: ServerFacts): void {
+  #updateCommitted(facts: ServerFacts): void {
     const record = this.#record;
     if (this.#isCommitted || this.#recordOffset === Infinity || !this.member.saves.hasSaved(this.#revision))
       return;
     const replicas = this.#replicas.informed(facts.replicas, this.#recordOffset);
     const informed = new Set([...replicas, ...this.#witnesses.informed(record)]);
-    const isFormerSpared = record.former !== null && this.#isOnlyCopy;
+    const isFormerSpared = record.former !== null && this.#isOnlyInSyncServer;
     if (!isCommitted(isFormerSpared ? { ...record, former: null } : record, this.#confirmations(informed)))
       return;
     this.#committed = record;
@@ -330,7 +340,7 @@ export class Leader {
   }
 
   #appendProposal(step: Step, proposal: GroupRecord): void {
-    if (this.formsWith(proposal)) step.actions.push({ do: 'announce' });
+    if (this.becomesFormedWith(proposal)) step.actions.push({ do: 'announce' });
     this.#unrecordedAcknowledgements = 0;
     this.#record = this.member.record = proposal;
     this.member.proposal = null;
@@ -343,7 +353,7 @@ export class Leader {
    * Whether `next` makes the group large enough to acknowledge writes. Sentinels must learn that immediately, because they abandon a group
    * that is too small in favour of any other.
    */
-  formsWith(next: GroupRecord): boolean {
+  becomesFormedWith(next: GroupRecord): boolean {
     return !isFormed(this.#record) && isFormed(next);
   }
 
@@ -373,9 +383,13 @@ export class Leader {
   #nextRecord(step: Step, present: readonly ReplicaLink[], facts: MembershipFacts): GroupRecord | null {
     const record = this.#record;
     const confirmations = this.#confirmations(this.#withWitness(present));
-    const couldCommit = hasQuorum(record, record, confirmations) || (this.#isCommitted && this.#isOnlyCopy);
-    const answers = [...present.map(({ introduction }) => introduction), ...this.#witnesses.answers(record)];
-    const choice = step.policy.voters.choice(step.facts, answers);
+    const couldCommit =
+      hasQuorum(record, record, confirmations) || (this.#isCommitted && this.#isOnlyInSyncServer);
+    const responses = [
+      ...present.map(({ introduction }) => introduction),
+      ...this.#witnesses.responses(record),
+    ];
+    const choice = step.policy.voters.choice(step.facts, responses);
     if (!this.#isCommitted)
       return couldCommit || record === this.firstRecord ? null : revertedRecord(record, facts, choice);
     if (record.former !== null) return nextRecord(record, facts, choice);
@@ -399,7 +413,7 @@ export class Leader {
     const isPartial = this.#record.members.length === 1 && count > 1 && count < listedCount;
     this.#gatheringSinceMs =
       isPartial && listedCount < Infinity ? Math.min(this.#gatheringSinceMs, nowMs) : Infinity;
-    return this.#gatheringSinceMs !== Infinity && nowMs < this.#gatheringSinceMs + GATHERING_MS;
+    return this.#gatheringSinceMs !== Infinity && nowMs < this.#gatheringSinceMs + INITIAL_MEMBERS_WAIT_MS;
   }
 
   #withWitness(present: readonly ReplicaLink[]): Set<MemberId> {
@@ -407,7 +421,7 @@ export class Leader {
   }
 
   #append({ actions }: Step): void {
-    this.#replicas.noteAppending();
+    this.#replicas.onAppending();
     actions.push({ do: 'append', record: this.#record });
   }
 
@@ -422,7 +436,7 @@ export class Leader {
       .filter((replica) => this.#replicas.isCounted(replica) && !retired.includes(replica.introduction.id));
   }
 
-  #noteRetired(facts: ServerFacts, responsive: readonly ReplicaLink[]): void {
+  #updateRetired(facts: ServerFacts, responsive: readonly ReplicaLink[]): void {
     // The record has the local address of a replica, also if that replica has announced a name.
     const self = { local: facts.localAddress, ...this.#self(facts) };
     const retired = new Set([
@@ -434,7 +448,7 @@ export class Leader {
     this.#retired = new Set(allMembers(this.#record).flatMap(({ id }) => (retired.has(id) ? [id] : [])));
   }
 
-  #noteAbsent(
+  #updateAbsent(
     { nowMs, facts }: Step,
     present: readonly ReplicaLink[],
     responsive: readonly ReplicaLink[],
@@ -446,7 +460,7 @@ export class Leader {
     // An earlier master has already waited for a member that the record has as out of sync.
     const wasAway = (id: MemberId): boolean => this.#record.away.includes(id) && !this.expected.includes(id);
     const alreadyMs = (id: MemberId): number =>
-      isSilent(id) ? SILENCE_MS : wasAway(id) ? SHORT_ABSENCE_MS : 0;
+      isSilent(id) ? REPLICA_SILENCE_MS : wasAway(id) ? SHORT_ABSENCE_MS : 0;
     const sinceMs = absent.map(({ id }) => this.#absentSinceMs.get(id) ?? nowMs - alreadyMs(id));
     this.#absentSinceMs.clear();
     absent.forEach(({ id }, index) => this.#absentSinceMs.set(id, sinceMs[index]));
@@ -472,7 +486,7 @@ export class Leader {
     const informed = this.#withWitness(present);
     const back = new Set(formerIdsOf(present));
     const isBack = ({ id }: GroupMember): boolean =>
-      this.member.isOwn(id) || informed.has(id) || back.has(id);
+      this.member.isLocalId(id) || informed.has(id) || back.has(id);
     return (
       allMembers(this.#record).every(isBack) && !isCommitted(this.#record, this.#confirmations(informed))
     );

@@ -3,8 +3,8 @@
  * record.
  */
 import { addressesOf, bestAddress, hasAddress, isSameAddress, localAddressesOf } from './addresses.js';
-import { answersFor, type GroupAnswer } from './answer.js';
-import { hasLedAlone, isOtherGroup } from './following.js';
+import { hasOrHadId, type VoterStatus } from './voter-status.js';
+import { hasLedAlone, isOtherGroup } from './follow-rules.js';
 import {
   allMembers,
   compareRecords,
@@ -16,9 +16,9 @@ import {
 } from './group-record.js';
 import type { Poll } from './poll.js';
 import { membersNeeded } from './quorum.js';
-import type { Step } from './steps.js';
+import type { Step } from './machine-types.js';
 import type { MemberId } from './term.js';
-import { RESPONSE_MS } from './times.js';
+import { RESPONSE_TIMEOUT_MS } from './timeouts.js';
 import type { VoterState } from './voter-state.js';
 
 /** A replica finds its master in the first round, and learns of the other replicas from it. */
@@ -39,26 +39,26 @@ export class MemberSearch {
   /** Returns the addresses for a pre-vote. */
   beginRound(step: Step): readonly MemberAddress[] {
     // After a power failure of all machines a member needs a moment to listen, and to make its new address known.
-    this.#endMs = Math.min(this.#endMs, step.nowMs + RESPONSE_MS);
+    this.#endMs = Math.min(this.#endMs, step.nowMs + RESPONSE_TIMEOUT_MS);
     return this.#allAddresses(step);
   }
 
   /** Adopts a later membership record. Returns true if it has addresses that the candidate has not polled. */
-  learnsOfMembers(step: Step, latest: GroupRecord): boolean {
+  adoptLaterRecord(step: Step, latest: GroupRecord): boolean {
     if (compareRecords(latest, this.record) <= 0) return false;
-    const asked = this.#allAddresses(step);
+    const polled = this.#allAddresses(step);
     this.record = latest;
-    return this.#allAddresses(step).some((address) => !hasAddress(asked, address));
+    return this.#allAddresses(step).some((address) => !hasAddress(polled, address));
   }
 
   /** Looks for addresses that the record does not have. Returns true if there are any. */
-  takesHints(step: Step, answers: readonly GroupAnswer[]): boolean {
+  collectHints(step: Step, responses: readonly VoterStatus[]): boolean {
     if (this.#hintRoundsLeft-- <= 0) return false;
-    const asked = this.#allAddresses(step);
+    const polled = this.#allAddresses(step);
     const hints = [
       ...step.policy.fallbackAddresses(step.facts),
-      ...answers.flatMap(({ visitors = [] }) => visitors),
-    ].filter((address) => !hasAddress(asked, address));
+      ...responses.flatMap(({ visitors = [] }) => visitors),
+    ].filter((address) => !hasAddress(polled, address));
     this.#hints = [...this.#hints, ...hints];
     return hints.length > 0;
   }
@@ -67,9 +67,9 @@ export class MemberSearch {
    * Whether the candidate and the members that have responded are too few to serve. During a membership change the former membership is
    * checked too. One member may respond at two addresses.
    */
-  lacksMembers(answers: readonly GroupAnswer[]): boolean {
+  lacksMembers(responses: readonly VoterStatus[]): boolean {
     const isFound = ({ id }: GroupMember): boolean =>
-      this.member.isOwn(id) || answers.some((each) => answersFor(each, id));
+      this.member.isLocalId(id) || responses.some((each) => hasOrHadId(each, id));
     return membershipsOf(this.record).some(
       (each) => each.members.filter(isFound).length < membersNeeded(each),
     );
@@ -79,9 +79,9 @@ export class MemberSearch {
    * Whether to wait briefly for an out-of-sync member that has not responded. It may have just synchronised, and would lose to the new
    * master the writes that the others have lost.
    */
-  awaitsCopy({ nowMs }: Step, answers: readonly GroupAnswer[]): boolean {
+  awaitsOutOfSyncServer({ nowMs }: Step, responses: readonly VoterStatus[]): boolean {
     return (
-      nowMs < this.#endMs && this.record.away.some((id) => !answers.some((each) => answersFor(each, id)))
+      nowMs < this.#endMs && this.record.away.some((id) => !responses.some((each) => hasOrHadId(each, id)))
     );
   }
 
@@ -104,23 +104,25 @@ export class MemberSearch {
   }
 
   /** The addresses at which members have answered. */
-  confirmedAddresses({ answers }: Poll): readonly MemberAddress[] {
-    return answers
-      .filter(({ answer }) => this.#others.some(({ id }) => answersFor(answer, id)))
+  confirmedAddresses({ responses }: Poll): readonly MemberAddress[] {
+    return responses
+      .filter(({ status }) => this.#others.some(({ id }) => hasOrHadId(status, id)))
       .map(({ address }) => address);
   }
 
   /** The addresses for the vote. A local address or a hint is used only if a member has responded there. */
-  voteAddresses(step: Step, own: GroupAnswer, preVote: Poll): readonly MemberAddress[] {
+  voteAddresses(step: Step, self: VoterStatus, preVote: Poll): readonly MemberAddress[] {
     // A server of another group may have got the address of a member. A promise would depose its master.
     const isForeign = (address: MemberAddress): boolean =>
-      preVote.answers.some((each) => isSameAddress(each.address, address) && isOtherGroup(own, each.answer));
+      preVote.responses.some(
+        (each) => isSameAddress(each.address, address) && isOtherGroup(self, each.status),
+      );
     const recorded = this.#recordedAddresses(step).filter((address) => !isForeign(address));
     return [...recorded, ...this.confirmedAddresses(preVote)];
   }
 
   get #others(): readonly GroupMember[] {
-    return allMembers(this.record).filter(({ id }) => !this.member.isOwn(id));
+    return allMembers(this.record).filter(({ id }) => !this.member.isLocalId(id));
   }
 
   #recordedAddresses({ facts }: Step): readonly MemberAddress[] {
@@ -131,7 +133,7 @@ export class MemberSearch {
     const { announcedMaster } = this.member;
     return [
       ...this.#recordedAddresses(step),
-      ...step.policy.furtherAddresses(step.facts),
+      ...step.policy.extraAddresses(step.facts),
       ...localAddressesOf(this.#others),
       ...this.#hints,
       ...(announcedMaster === null ? [] : [announcedMaster]),
@@ -143,13 +145,13 @@ export class MemberSearch {
  * Whether a member has lost its files: a new server responds at an address that only this member had. The new server is still empty, or has
  * replicated its data since.
  */
-function isWiped(record: GroupRecord, member: GroupMember, { answers }: Poll): boolean {
+function isWiped(record: GroupRecord, member: GroupMember, { responses }: Poll): boolean {
   if (!isSameAddress(bestAddress(record, member), member)) return false;
-  const fellows = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));
-  const isNew = (server: GroupAnswer): boolean =>
+  const peers = membershipsOf(record).flatMap((each) => (hasMember(each, member.id) ? each.members : []));
+  const isNew = (server: VoterStatus): boolean =>
     server.record?.group === record.group
-      ? !fellows.some(({ id }) => answersFor(server, id))
+      ? !peers.some(({ id }) => hasOrHadId(server, id))
       : server.hasCopiedData === true ||
         (server.isEmpty === true && (server.record === null || hasLedAlone(server)));
-  return answers.some(({ address, answer }) => isSameAddress(address, member) && isNew(answer));
+  return responses.some(({ address, status }) => isSameAddress(address, member) && isNew(status));
 }

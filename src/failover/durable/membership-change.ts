@@ -3,8 +3,8 @@
  * sync.
  */
 import { isSameLocation } from './addresses.js';
-import type { GroupAnswer } from './answer.js';
-import type { Victory } from './candidacy.js';
+import type { VoterStatus } from './voter-status.js';
+import type { ElectionWin } from './candidacy.js';
 import {
   allMembers,
   hasMember,
@@ -13,11 +13,11 @@ import {
   type GroupRecord,
   type Membership,
 } from './group-record.js';
-import type { HistoryPosition } from './history.js';
+import type { HistoryPosition } from './history-position.js';
 import { hasWitness } from './quorum.js';
-import type { ServerFacts } from './steps.js';
+import type { ServerFacts } from './machine-types.js';
 import type { MemberId } from './term.js';
-import { SHORT_ABSENCE_MS } from './times.js';
+import { SHORT_ABSENCE_MS } from './timeouts.js';
 
 export interface MembershipFacts {
   /** The master. */
@@ -48,13 +48,13 @@ export interface VoterPolicy {
   /** The number of voters for which a new group waits; Infinity if it is unknown. */
   expectedCount(server: ServerFacts): number;
   /** False for a replica that can never get a vote. */
-  mayJoin(record: GroupRecord, replica: GroupAnswer): boolean;
+  mayJoin(record: GroupRecord, replica: VoterStatus): boolean;
   /** @param responses the statuses of the replicas and witnesses that respond */
-  choice(server: ServerFacts, answers: readonly GroupAnswer[]): VoterChoice;
+  choice(server: ServerFacts, responses: readonly VoterStatus[]): VoterChoice;
   /** Whether the winner of an election, which was not a voter itself, has replaced this voter. */
-  isPredecessor(victory: Victory, server: ServerFacts, voter: GroupMember): boolean;
+  isPredecessor(victory: ElectionWin, server: ServerFacts, voter: GroupMember): boolean;
   /** The voter that is removed to make room for a winner that was not a voter and has no predecessor. */
-  displacedBy(victory: Victory): GroupMember | undefined;
+  displacedBy(victory: ElectionWin): GroupMember | undefined;
 }
 
 /** The record after a committed one; null if nothing has to change. */
@@ -65,7 +65,7 @@ export function nextRecord(
 ): GroupRecord | null {
   const changed =
     record.former === null ? withVoters(record, choose(record, facts)) : { ...record, former: null };
-  const next = withCounting(record, changed ?? record, facts);
+  const next = withSyncState(record, changed ?? record, facts);
   const isSame = changed === null && next.rules === record.rules && next.away.join() === record.away.join();
   return isSame ? null : { ...next, version: record.version + 1 };
 }
@@ -87,7 +87,7 @@ function withVoters(record: GroupRecord, wanted: Voters): GroupRecord | null {
  * Decides which members are out of sync. An absent member is marked so only if writes can go on without it. Until then the next failover
  * would need its response.
  */
-function withCounting(before: GroupRecord, members: GroupRecord, facts: MembershipFacts): GroupRecord {
+function withSyncState(before: GroupRecord, members: GroupRecord, facts: MembershipFacts): GroupRecord {
   const ids = allMembers(members).map(({ id }) => id);
   const witnesses = ids.filter((id) => before.witnesses.includes(id) || id === facts.witness?.id);
   const record = { ...members, witnesses };
@@ -100,12 +100,12 @@ function withCounting(before: GroupRecord, members: GroupRecord, facts: Membersh
   );
   const maySpare = rules === 2 && short.every((membership) => hasWitness(record, membership));
   const isAway = (id: MemberId): boolean => {
-    const patienceMs = short.length > 0 && !facts.expected.includes(id) ? 0 : SHORT_ABSENCE_MS;
-    return before.away.includes(id) || (maySpare && (facts.absentMs.get(id) ?? 0) >= patienceMs);
+    const timeoutMs = short.length > 0 && !facts.expected.includes(id) ? 0 : SHORT_ABSENCE_MS;
+    return before.away.includes(id) || (maySpare && (facts.absentMs.get(id) ?? 0) >= timeoutMs);
   };
   const away = absent.filter(isAway);
-  const isSameCounting = away.join() === before.away.join() && before.former === null;
-  const since = (isSameCounting ? before.since : null) ?? facts.acknowledged;
+  const isSameSyncState = away.join() === before.away.join() && before.former === null;
+  const since = (isSameSyncState ? before.since : null) ?? facts.acknowledged;
   return { ...record, rules, away, since: away.length + witnesses.length === 0 ? null : since };
 }
 

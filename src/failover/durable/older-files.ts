@@ -1,8 +1,8 @@
 /** The files of 0.2.0 and before store no term with the data. Their group file says where the terms begin instead. */
 import * as v from 'valibot';
 import type { GroupRecord } from './group-record.js';
-import { NO_HISTORY, writtenHistory, type HistoryPosition } from './history.js';
-import type { LoadedDataset } from './steps.js';
+import { NO_HISTORY, serializeHistory, type HistoryPosition } from './history-position.js';
+import type { LoadedDataset } from './machine-types.js';
 import { NO_TERM, type Term } from './term.js';
 import { historyShape, lenient, validItems } from './shapes.js';
 
@@ -25,7 +25,7 @@ export function olderStateAt(recordOffset: number): OlderState {
 }
 
 export function writtenOlderState({ termStarts, ...offsets }: OlderState): object {
-  return { ...offsets, termStarts: termStarts?.map((start) => ({ ...start, ...writtenHistory(start) })) };
+  return { ...offsets, termStarts: termStarts?.map((start) => ({ ...start, ...serializeHistory(start) })) };
 }
 
 const offsetShape = v.pipe(v.number(), v.safeInteger());

@@ -1,7 +1,7 @@
 /** The state that a voter of a durable group keeps across restarts, and its format in `durable-group-file`. */
 import * as v from 'valibot';
 import { formatRecord, recordShape, type GroupRecord } from './group-record.js';
-import { claimShape, writtenClaim, type LogClaim } from './log-claim.js';
+import { claimShape, serializeClaim, type DurabilityClaim } from './durability-claim.js';
 import { olderStateEntries, writtenOlderState, type OlderState } from './older-files.js';
 import { formatTerm, NO_TERM, type MemberId, type Term } from './term.js';
 import { decodeJson, lenient, memberIdShape, memberIdsShape, termShape } from './shapes.js';
@@ -14,7 +14,7 @@ export interface PersistentState {
   readonly inheritedIds: readonly MemberId[];
   readonly promised: Term;
   readonly record: GroupRecord | null;
-  readonly claim: LogClaim | null;
+  readonly claim: DurabilityClaim | null;
   readonly older: OlderState;
 }
 
@@ -30,7 +30,7 @@ export function formatState(state: PersistentState, origin?: string): string {
     promised: formatTerm(promised),
     record: record === null ? null : (JSON.parse(formatRecord(record)) as unknown),
     origin,
-    claim: writtenClaim(claim),
+    claim: serializeClaim(claim),
     ...writtenOlderState(older),
   };
   return `${JSON.stringify(fields, null, 2)}\n`;

@@ -3,36 +3,43 @@
  * make a voter. A policy can delay an election or start a needless one. It cannot lose a write, because only the core votes, counts and
  * commits.
  */
-import type { GroupAnswer } from './answer.js';
-import type { Defeat, Outcome } from './candidacy.js';
+import type { VoterStatus } from './voter-status.js';
+import type { ElectionLoss, Outcome } from './candidacy.js';
 import type { ElectionTimer } from './election-timer.js';
 import type { Follower } from './follower.js';
 import type { GroupRecord, MemberAddress } from './group-record.js';
 import type { Leader } from './leader.js';
 import type { MemberSearch } from './member-search.js';
 import type { VoterPolicy } from './membership-change.js';
-import type { AddressedAnswer, Poll } from './poll.js';
-import type { CampaignRequest, GroupRandom, Moment, ReplicaLink, ServerFacts, Step } from './steps.js';
-import type { SuccessionRefusal } from './succession.js';
+import type { PollResponse, Poll } from './poll.js';
+import type {
+  CampaignRequest,
+  GroupRandom,
+  TimedFacts,
+  ReplicaLink,
+  ServerFacts,
+  Step,
+} from './machine-types.js';
+import type { ElectionRefusal } from './election-rule.js';
 import type { MemberId } from './term.js';
 import type { VoterState } from './voter-state.js';
 
 /** The state machine, as a policy sees it. */
-export interface Core {
-  readonly member: Pick<VoterState, 'noteAnnouncement' | 'noteAddressHint'>;
+export interface MachineView {
+  readonly member: Pick<VoterState, 'recordAnnouncement' | 'recordAddressHint'>;
   readonly follower: Pick<Follower, 'masterId' | 'refusal' | 'isSentToWorkingGroup'>;
   readonly leader: Pick<Leader, 'isUnable'> | null;
   readonly timer: ElectionTimer;
   readonly random: GroupRandom;
   readonly isCampaigning: boolean;
   readonly isElected: boolean;
-  refusal: SuccessionRefusal | null;
-  wasOrdered: boolean;
-  answer(moment: Moment): GroupAnswer;
+  refusal: ElectionRefusal | null;
+  wasPromotedOnRequest: boolean;
+  status(context: TimedFacts): VoterStatus;
 }
 
 /** Why a master campaigns: it has started, it doubts that it still leads, or it retries after a lost election. */
-export type MasterOccasion = 'start' | 'doubt' | 'retry';
+export type CampaignTrigger = 'start' | 'doubt' | 'retry';
 
 export interface Policy {
   // When to campaign.
@@ -43,17 +50,17 @@ export interface Policy {
   /** When a master steps down if it has been unable to acknowledge writes since `unableSinceMs`. */
   stepDownAtMs(facts: ServerFacts, unableSinceMs: number): number;
   /** Whether this server knows of no working master, as reported in {@link VoterStatus}. */
-  hasLostMaster(moment: Moment): boolean;
+  hasLostMaster(context: TimedFacts): boolean;
   /** Sets a replica's election timer. Returns the replica's campaign if one is due. */
   watchMaster(step: Step): Campaign | null;
   campaignOnRequest(request: CampaignRequest): Campaign;
-  campaignOfMaster(occasion: MasterOccasion): Campaign;
+  campaignOfMaster(trigger: CampaignTrigger): Campaign;
   /** Whether a master without a membership record founds a group. Otherwise it waits for an elected master, or for an operator. */
   mayFoundGroup(facts: ServerFacts): boolean;
 
   // Whom to poll.
   /** The addresses that a candidate polls in addition to those in its record. */
-  furtherAddresses(facts: ServerFacts): readonly MemberAddress[];
+  extraAddresses(facts: ServerFacts): readonly MemberAddress[];
   /** The addresses that a candidate polls when too few voters respond. */
   fallbackAddresses(facts: ServerFacts): readonly MemberAddress[];
   /** The servers to which a leader announces itself. `missing` has the addresses of the voters that are not connected. */
@@ -68,11 +75,11 @@ export interface Policy {
 
   // Whom to follow.
   /** The master to which a replica moves on from the upstream server that it has reached; null if it stays. */
-  masterBehind(own: GroupAnswer, upstream: GroupAnswer): MemberAddress | null;
+  masterBeyondUpstream(self: VoterStatus, upstream: VoterStatus): MemberAddress | null;
   /** This master has lost an election. Returns true if the policy has found it a master. */
-  followWinner(step: Step, defeat: Defeat): boolean;
+  followWinner(step: Step, defeat: ElectionLoss): boolean;
   /** This master keeps losing to a replica that does not take over. */
-  followLongerReplica(step: Step, replica: AddressedAnswer): void;
+  followLongerReplica(step: Step, replica: PollResponse): void;
 
   // Events.
   onLeaderAnnounced(step: Step, record: GroupRecord, peerHost: string): void;
@@ -83,13 +90,13 @@ export interface Policy {
 }
 
 /** The state of a pre-vote. */
-export interface Tally {
+export interface PreVoteTally {
   readonly poll: Poll;
   readonly search: MemberSearch;
   /** The latest record among the answers. */
   readonly record: GroupRecord;
-  readonly own: GroupAnswer;
-  readonly peers: readonly GroupAnswer[];
+  readonly self: VoterStatus;
+  readonly peers: readonly VoterStatus[];
   /** The members at whose addresses a new server has responded. */
   readonly wiped: readonly MemberId[];
 }
@@ -98,7 +105,7 @@ export interface Tally {
  * What keeps a candidate from requesting votes: a lost election ends the candidacy, and `wait` waits for further responses. Null if nothing
  * does.
  */
-export type Objection = Defeat | 'wait' | null;
+export type CampaignBlocker = ElectionLoss | 'wait' | null;
 
 /** The policy of one candidacy. */
 export interface Campaign {
@@ -109,12 +116,12 @@ export interface Campaign {
   /** Called at the start of a pre-vote that cannot succeed without a response from another server. */
   onPreVote?(poll: Poll): void;
   /** Whether the candidate gives up because this master leads. */
-  yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean;
+  yieldsTo(self: VoterStatus, master: VoterStatus): boolean;
   /** Whether the servers with more data have had their time to win, and have not won. */
   haveRivalsFailed(nowMs: number): boolean;
   /** The result for a candidate whose pre-vote shows that it cannot win. */
-  concede(step: Step, tally: Tally, why: SuccessionRefusal): Defeat;
+  concede(step: Step, tally: PreVoteTally, why: ElectionRefusal): ElectionLoss;
   /** Why a candidate that could win requests no votes. */
-  objection(step: Step, tally: Tally): Objection;
+  blocker(step: Step, tally: PreVoteTally): CampaignBlocker;
   conclude(step: Step, outcome: Outcome): void;
 }

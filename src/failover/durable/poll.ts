@@ -1,14 +1,14 @@
 /** One request to several members of a durable group, and their responses. */
-import type { GroupAnswer } from './answer.js';
+import type { VoterStatus } from './voter-status.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from './group-record.js';
 import { invariant } from './invariant.js';
-import type { AskResult, Step } from './steps.js';
+import type { PollResult, Step } from './machine-types.js';
 import { NO_TERM, type Term } from './term.js';
-import { RESPONSE_MS, STALL_MS } from './times.js';
+import { RESPONSE_TIMEOUT_MS, STALL_MS } from './timeouts.js';
 
-export interface AddressedAnswer {
+export interface PollResponse {
   readonly address: MemberAddress;
-  readonly answer: GroupAnswer;
+  readonly status: VoterStatus;
   /** The IP address to which the connection has led. */
   readonly peerHost?: string;
 }
@@ -20,12 +20,12 @@ export interface PendingWrites {
 }
 
 export class Poll {
-  readonly answers: AddressedAnswer[] = [];
+  readonly responses: PollResponse[] = [];
   readonly refusing: MemberAddress[] = [];
   /** The number of addresses that have refused, or could not be reached. */
   failures = 0;
   /** The time until the first response; null before it, and if members had to write to disk first. */
-  firstAnswerMs: number | null = null;
+  firstResponseMs: number | null = null;
   /** The deadline of each outstanding response, by address. */
   readonly #awaited: Map<string, number>;
   #isExtended = false;
@@ -39,9 +39,9 @@ export class Poll {
     addresses: readonly MemberAddress[],
     private readonly startMs: number,
     private readonly writes: PendingWrites,
-    usualAnswerMs: number,
+    usualResponseMs: number,
   ) {
-    const deadlineMs = startMs + timeoutMsAfter(usualAnswerMs);
+    const deadlineMs = startMs + timeoutMsAfter(usualResponseMs);
     this.#awaited = new Map(addresses.map((address) => [formatAddress(address), deadlineMs]));
     const savedMs = Math.max(deadlineMs, startMs + (writes.timeoutMs ?? STALL_MS));
     for (const address of writes.addresses) this.#awaited.set(formatAddress(address), savedMs);
@@ -53,7 +53,7 @@ export class Poll {
    * @param repeatMs until the first response, an address that has failed is polled again after this time, because its server may be
    * starting
    */
-  awaitFirstAnswer(repeatMs = Infinity): void {
+  awaitFirstResponse(repeatMs = Infinity): void {
     invariant(this.writes.addresses.length === 0, 'a request for a promise is not repeated');
     this.#isExtended = true;
     this.#repeatMs = repeatMs;
@@ -62,10 +62,10 @@ export class Poll {
 
   #waitUpTo(timeoutMs: number): void {
     for (const address of this.#awaited.keys())
-      this.#awaited.set(address, this.#askedAtMs(address) + timeoutMs);
+      this.#awaited.set(address, this.#requestedAtMs(address) + timeoutMs);
   }
 
-  #askedAtMs(address: string): number {
+  #requestedAtMs(address: string): number {
     return this.#repeatedAtMs.get(address) ?? this.startMs;
   }
 
@@ -95,18 +95,18 @@ export class Poll {
     return [...this.#awaited.values()].reduce((a, b) => Math.min(a, b), this.#repetition?.atMs ?? Infinity);
   }
 
-  take(nowMs: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
+  onResponse(nowMs: number, address: MemberAddress, result: PollResult, peerHost?: string): void {
     if (!this.#awaited.delete(formatAddress(address))) return;
     if (typeof result === 'string') this.failures++;
-    else this.answers.push({ address, answer: result, peerHost });
+    else this.responses.push({ address, status: result, peerHost });
     if (result === 'refused') this.refusing.push(address);
-    if (this.answers.length === 0)
+    if (this.responses.length === 0)
       (this.#repetition ??= { addresses: [], atMs: nowMs + this.#repeatMs }).addresses.push(address);
-    if (typeof result === 'string' || this.answers.length > 1) return;
-    const answerMs = nowMs - this.#askedAtMs(formatAddress(address));
+    if (typeof result === 'string' || this.responses.length > 1) return;
+    const responseMs = nowMs - this.#requestedAtMs(formatAddress(address));
     this.#repetition = null;
-    if (this.writes.addresses.length === 0) this.firstAnswerMs = answerMs;
-    if (this.#isExtended) this.#waitUpTo(timeoutMsAfter(answerMs));
+    if (this.writes.addresses.length === 0) this.firstResponseMs = responseMs;
+    if (this.#isExtended) this.#waitUpTo(timeoutMsAfter(responseMs));
   }
 
   /** Stops waiting for the responses whose deadlines have passed at `nowMs`. */
@@ -119,8 +119,8 @@ export class Poll {
  * The poll timeout, scaled by an observed response time. On a busy machine or over a long distance all members are slow, and a new poll
  * would be no faster.
  */
-function timeoutMsAfter(answerMs: number): number {
-  return Math.min(STALL_MS, Math.max(RESPONSE_MS, 2 * answerMs));
+function timeoutMsAfter(responseMs: number): number {
+  return Math.min(STALL_MS, Math.max(RESPONSE_TIMEOUT_MS, 2 * responseMs));
 }
 
 /** Runs one poll at a time. Late responses to an earlier poll are ignored, because they were sent without the new promise. */
@@ -128,7 +128,7 @@ export class Poller {
   #current: Poll | null = null;
   #lastId = 0;
   /** The latest {@link Poll.firstResponseMs}, from which the next poll derives its timeout. */
-  #usualAnswerMs = 0;
+  #usualResponseMs = 0;
 
   get wakeAtMs(): number {
     return this.#current?.wakeAtMs ?? Infinity;
@@ -146,7 +146,7 @@ export class Poller {
     leading: GroupRecord | null = null,
   ): Poll {
     this.#current?.expire();
-    const poll = new Poll(++this.#lastId, addresses, nowMs, writes, this.#usualAnswerMs);
+    const poll = new Poll(++this.#lastId, addresses, nowMs, writes, this.#usualResponseMs);
     this.#current = poll;
     const distinct = new Map(addresses.map((address) => [formatAddress(address), address]));
     for (const address of distinct.values())
@@ -154,10 +154,16 @@ export class Poller {
     return poll;
   }
 
-  take({ nowMs }: Step, id: number, address: MemberAddress, result: AskResult, peerHost?: string): void {
+  onResponse(
+    { nowMs }: Step,
+    id: number,
+    address: MemberAddress,
+    result: PollResult,
+    peerHost?: string,
+  ): void {
     if (this.#current?.id !== id) return;
-    this.#current.take(nowMs, address, result, peerHost);
-    this.#usualAnswerMs = this.#current.firstAnswerMs ?? this.#usualAnswerMs;
+    this.#current.onResponse(nowMs, address, result, peerHost);
+    this.#usualResponseMs = this.#current.firstResponseMs ?? this.#usualResponseMs;
   }
 
   advance(step: Step): void {

@@ -9,14 +9,14 @@
  * - Members that reject the poll could not vote for another master either.
  * - Another id at a member's address can mean that the member's machine was replaced.
  */
-import { addressesOf, hasTakenPlace, isSameAddress, localAddressesOf } from './addresses.js';
-import { answersFor } from './answer.js';
+import { addressesOf, hasReplacedMember, isSameAddress, localAddressesOf } from './addresses.js';
+import { hasOrHadId } from './voter-status.js';
 import { allMembers, hasMember, membershipsOf, type GroupMember, type GroupRecord } from './group-record.js';
-import type { AddressedAnswer, Poll, Poller } from './poll.js';
+import type { PollResponse, Poll, Poller } from './poll.js';
 import { acknowledgementsNeeded, hasFormed, isFormed } from './quorum.js';
-import type { ReplicaLink, Step } from './steps.js';
+import type { ReplicaLink, Step } from './machine-types.js';
 import { compareTerms, NO_TERM, type MemberId } from './term.js';
-import { RESPONSE_MS, RETRY_MS } from './times.js';
+import { RESPONSE_TIMEOUT_MS, RETRY_MS } from './timeouts.js';
 import type { WitnessTracker } from './witness-tracker.js';
 import type { VoterState } from './voter-state.js';
 
@@ -38,7 +38,7 @@ export class QuorumCheck {
     private readonly witnesses: WitnessTracker,
   ) {}
 
-  get isShort(): boolean {
+  get lacksReplicas(): boolean {
     return this.#shortSinceMs !== null;
   }
 
@@ -47,8 +47,8 @@ export class QuorumCheck {
   }
 
   /** Polls again immediately, because a new replica may have replaced a missing member or the witness. */
-  hurry(): void {
-    if (this.isShort || this.witnesses.addresses.length > 0) this.#nextPollMs = -Infinity;
+  pollNow(): void {
+    if (this.lacksReplicas || this.witnesses.addresses.length > 0) this.#nextPollMs = -Infinity;
   }
 
   /**
@@ -62,48 +62,56 @@ export class QuorumCheck {
     this.#finishPoll(step);
     const witnessIds = witnesses.present(record);
     const isConnected = ({ id }: GroupMember): boolean =>
-      witnessIds.includes(id) || responsive.some(({ introduction }) => answersFor(introduction, id));
-    const missing = allMembers(record).filter((each) => !isConnected(each) && !this.member.isOwn(each.id));
+      witnessIds.includes(id) || responsive.some(({ introduction }) => hasOrHadId(introduction, id));
+    const missing = allMembers(record).filter(
+      (each) => !isConnected(each) && !this.member.isLocalId(each.id),
+    );
     // A group that is too small grows only with the consent of its members, or when they turn out to be replaced.
     const cannotGrow = !hasFormed(record) && missing.length > 0;
-    const isShort = cannotGrow || (!writesAlone && this.#lacksQuorum(record, isConnected));
-    if (isShort && !this.isShort) {
+    const lacksReplicas = cannotGrow || (!writesAlone && this.#lacksQuorum(record, isConnected));
+    if (lacksReplicas && !this.lacksReplicas) {
       this.#lastPoll = null;
-      this.#nextPollMs = Math.min(this.#nextPollMs, nowMs + RESPONSE_MS);
+      this.#nextPollMs = Math.min(this.#nextPollMs, nowMs + RESPONSE_TIMEOUT_MS);
     }
-    this.#shortSinceMs = isShort ? (this.#shortSinceMs ?? nowMs) : null;
+    this.#shortSinceMs = lacksReplicas ? (this.#shortSinceMs ?? nowMs) : null;
 
     const missingAddresses = [...addressesOf(record, missing, null), ...localAddressesOf(missing)];
     const audience = step.policy.announcementAddresses(facts, missingAddresses, responsive);
-    const addresses = [...witnesses.addresses, ...(isShort ? missingAddresses : []), ...audience];
+    const addresses = [...witnesses.addresses, ...(lacksReplicas ? missingAddresses : []), ...audience];
     // A witness needs each record, and the others only the first one of the term.
-    const isNews =
+    const hasNewRecord =
       this.#announced !== record &&
       (witnesses.addresses.length > 0 || (audience.length > 0 && this.#announced === null));
     this.#announced = record;
     if (addresses.length === 0) {
       this.poller.end(step);
       this.#poll = this.#lastPoll = null;
-      this.#nextPollMs = isShort ? nowMs + RETRY_MS : Infinity;
-    } else if (isNews || (this.#poll === null && nowMs >= this.#nextPollMs)) {
+      this.#nextPollMs = lacksReplicas ? nowMs + RETRY_MS : Infinity;
+    } else if (hasNewRecord || (this.#poll === null && nowMs >= this.#nextPollMs)) {
       // A witness with nothing to save must not hold up the next poll, which may find its successor.
-      const asked = witnesses.responsiveAddresses;
-      const timeoutMs = witnesses.informed(record).length === asked.length ? RETRY_MS : undefined;
-      this.#poll = this.poller.begin(step, addresses, NO_TERM, { addresses: asked, timeoutMs }, record);
+      const witnessAddresses = witnesses.responsiveAddresses;
+      const timeoutMs = witnesses.informed(record).length === witnessAddresses.length ? RETRY_MS : undefined;
+      this.#poll = this.poller.begin(
+        step,
+        addresses,
+        NO_TERM,
+        { addresses: witnessAddresses, timeoutMs },
+        record,
+      );
       this.#nextPollMs = nowMs + RETRY_MS;
     } else if (this.#nextPollMs === Infinity) {
-      this.#nextPollMs = nowMs + RESPONSE_MS;
+      this.#nextPollMs = nowMs + RESPONSE_TIMEOUT_MS;
     }
     this.isIsolated =
       this.#lastPoll !== null &&
-      nowMs >= (this.#shortSinceMs ?? Infinity) + RESPONSE_MS &&
+      nowMs >= (this.#shortSinceMs ?? Infinity) + RESPONSE_TIMEOUT_MS &&
       this.#lacksQuorum(record, (each) => isConnected(each) || this.#isWithinReach(each));
   }
 
   /** Whether another member has been elected in a later term, or the witness ignores this master. */
   hasFoundLaterTerm({ group, term }: GroupRecord): boolean {
-    return [...this.answers, ...(this.#poll?.answers ?? [])].some(({ answer }) => {
-      const { record, promised, isMaster, isWitness } = answer;
+    return [...this.responses, ...(this.#poll?.responses ?? [])].some(({ status }) => {
+      const { record, promised, isMaster, isWitness } = status;
       const latest = isMaster || isWitness === true ? promised : (record?.term ?? NO_TERM);
       return (record ?? { group }).group === group && compareTerms(latest, term) > 0;
     });
@@ -119,13 +127,13 @@ export class QuorumCheck {
 
   /** The members whose machines were replaced by one of `servers`, which have no group file that names the old id. */
   replacedBy(record: GroupRecord, servers: readonly GroupMember[]): readonly MemberId[] {
-    const answers = this.answers;
+    const responses = this.responses;
     const isAlive = (old: GroupMember): boolean =>
-      servers.some(({ id }) => id === old.id) || answers.some(({ answer }) => answer.id === old.id);
+      servers.some(({ id }) => id === old.id) || responses.some(({ status }) => status.id === old.id);
     const hasReplaced = (server: GroupMember, old: GroupMember): boolean =>
-      answers.some(
-        ({ address, answer, peerHost }) =>
-          answer.id === server.id && hasTakenPlace(record, old, server, address, peerHost),
+      responses.some(
+        ({ address, status, peerHost }) =>
+          status.id === server.id && hasReplacedMember(record, old, server, address, peerHost),
       );
     return membershipsOf(record).flatMap((membership) => {
       const newcomers = servers.filter(({ id }) => !hasMember(membership, id));
@@ -135,15 +143,15 @@ export class QuorumCheck {
     });
   }
 
-  get answers(): readonly AddressedAnswer[] {
-    return this.#lastPoll?.answers ?? [];
+  get responses(): readonly PollResponse[] {
+    return this.#lastPoll?.responses ?? [];
   }
 
   #isWithinReach(missing: GroupMember): boolean {
     if (this.#lastPoll?.refusing.some((address) => isSameAddress(address, missing)) === true) return true;
-    return this.answers.some(({ address, answer }) => {
-      if (this.member.isOwn(answer.id) || answer.masterId === this.member.id) return false;
-      return answersFor(answer, missing.id) || isSameAddress(address, missing);
+    return this.responses.some(({ address, status }) => {
+      if (this.member.isLocalId(status.id) || status.masterId === this.member.id) return false;
+      return hasOrHadId(status, missing.id) || isSameAddress(address, missing);
     });
   }
 

@@ -6,7 +6,7 @@ import {
   type GroupRecord,
   type Membership,
 } from './group-record.js';
-import { compareHistories, type HistoryPosition } from './history.js';
+import { compareHistories, type HistoryPosition } from './history-position.js';
 import type { MemberId } from './term.js';
 
 /** The state of the members when the master counts them. */
@@ -22,7 +22,7 @@ export interface Confirmations {
 }
 
 /** A condition for acknowledging a write: `needed` of these replicas must have it. */
-export interface Requirement {
+export interface QuorumRequirement {
   readonly replicas: readonly MemberId[];
   readonly needed: number;
 }
@@ -30,7 +30,7 @@ export interface Requirement {
 /** The possible write quorums: any `size` of these servers may be the only ones with an acknowledged write. */
 export interface WriteSets {
   readonly membership: Membership;
-  readonly copies: readonly GroupMember[];
+  readonly servers: readonly GroupMember[];
   readonly size: number;
 }
 
@@ -45,13 +45,13 @@ export function hasFormed(record: GroupRecord): boolean {
 }
 
 /** How many members must vote for a candidate. Any set of this size includes a member with each committed record. */
-export function answersNeeded({ members, acknowledgements }: Membership): number {
+export function votesNeeded({ members, acknowledgements }: Membership): number {
   return Math.max(1, members.length - acknowledgements);
 }
 
 /** How many members must work to elect a master and to acknowledge its writes. */
 export function membersNeeded(membership: Membership): number {
-  return Math.max(answersNeeded(membership), membership.acknowledgements + 1);
+  return Math.max(votesNeeded(membership), membership.acknowledgements + 1);
 }
 
 /**
@@ -68,7 +68,7 @@ export function acknowledgementsNeeded(
 }
 
 /** The members with data that are in sync, so that their acknowledgements count. */
-export function countedCopies({ witnesses, away }: GroupRecord, { members }: Membership): GroupMember[] {
+export function inSyncServers({ witnesses, away }: GroupRecord, { members }: Membership): GroupMember[] {
   return members.filter(({ id }) => !witnesses.includes(id) && !away.includes(id));
 }
 
@@ -77,18 +77,18 @@ export function hasWitness({ witnesses }: GroupRecord, membership: Membership): 
 }
 
 /** In a group with a witness: the only server that is in sync; null if there are several, and in any other group. */
-export function onlyCopyOf(record: GroupRecord): GroupMember | null {
-  const copies = countedCopies(record, record);
-  return hasWitness(record, record) && copies.length === 1 ? copies[0] : null;
+export function onlyInSyncServerOf(record: GroupRecord): GroupMember | null {
+  const servers = inSyncServers(record, record);
+  return hasWitness(record, record) && servers.length === 1 ? servers[0] : null;
 }
 
 /**
  * The conditions for acknowledging a write under a record. With a witness the master needs no more replicas than are in sync, because no
  * out-of-sync server can be elected without it.
  */
-export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId[]): Requirement[] {
+export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId[]): QuorumRequirement[] {
   return membershipsOf(record).map((membership) => {
-    const replicas = countedCopies(record, membership).flatMap(({ id }) =>
+    const replicas = inSyncServers(record, membership).flatMap(({ id }) =>
       id === record.master ? [] : [id],
     );
     const needed = acknowledgementsNeeded(record, membership, formerIds);
@@ -100,13 +100,13 @@ export function requirementsOf(record: GroupRecord, formerIds: readonly MemberId
 export function writeSets(record: GroupRecord, history: HistoryPosition): WriteSets[] {
   const lacksEarlier = record.since !== null && compareHistories(history, record.since) < 0;
   return membershipsOf(record).flatMap((membership) => {
-    const setsOf = (copies: readonly GroupMember[], size: number): WriteSets => {
-      return { membership, copies, size: Math.max(1, Math.min(size, copies.length)) };
+    const setsOf = (servers: readonly GroupMember[], size: number): WriteSets => {
+      return { membership, servers, size: Math.max(1, Math.min(size, servers.length)) };
     };
     const size = membership.acknowledgements + 1;
-    const all = countedCopies({ ...record, away: [] }, membership);
+    const all = inSyncServers({ ...record, away: [] }, membership);
     const earlier = lacksEarlier ? [setsOf(all, hasWitness(record, membership) ? 1 : size)] : [];
-    return [setsOf(countedCopies(record, membership), size), ...earlier];
+    return [setsOf(inSyncServers(record, membership), size), ...earlier];
   });
 }
 

@@ -6,9 +6,9 @@
  */
 import { isSameAddress } from './addresses.js';
 import type { GroupMember } from './group-record.js';
-import type { ReplicaLink, Step } from './steps.js';
+import type { ReplicaLink, Step } from './machine-types.js';
 import type { MemberId } from './term.js';
-import { SILENCE_MS } from './times.js';
+import { REPLICA_SILENCE_MS } from './timeouts.js';
 
 interface Progress {
   /** The offset from which the replica's acknowledgements count. Null: no record is on its way. Infinity: one is being appended. */
@@ -72,12 +72,12 @@ export class ReplicaTracker {
     );
   }
 
-  noteAppending(): void {
+  onAppending(): void {
     for (const progress of this.#progress.values())
       if (progress.ackOffset >= 0) progress.joinOffset ??= Infinity;
   }
 
-  noteAppended(offset: number): void {
+  onAppended(offset: number): void {
     for (const progress of this.#progress.values()) {
       if (progress.joinOffset === Infinity) progress.joinOffset = offset;
     }
@@ -109,7 +109,7 @@ export class ReplicaTracker {
     const stalledSinceMs =
       progress === undefined || hasAdvanced(replica, progress) ? Infinity : progress.stalledSinceMs;
     const sinceMs = Math.min(nowMs - replica.silentMs, stalledSinceMs);
-    return Math.max(sinceMs, nowMs - (replica.unexcusedMs ?? Infinity)) + SILENCE_MS;
+    return Math.max(sinceMs, nowMs - (replica.sinceSlowCommandMs ?? Infinity)) + REPLICA_SILENCE_MS;
   }
 
   /** The replicas that respond, with the latest link of each id. */

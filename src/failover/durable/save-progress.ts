@@ -2,12 +2,12 @@
  * Which changes of the persistent state are on disk. Each change has a revision. One write is under way at a time, and
  * covers all changes before it. A failed write is repeated until one succeeds.
  */
-import { DiskPace, savingDelayMs } from './disk-pace.js';
+import { DiskLatency, savingDelayMs } from './disk-latency.js';
 import { invariant } from './invariant.js';
-import { RETRY_MS, STALL_MS } from './times.js';
+import { RETRY_MS, STALL_MS } from './timeouts.js';
 
 export class SaveProgress {
-  readonly pace = new DiskPace();
+  readonly diskLatency = new DiskLatency();
   #revision = 0;
   #savedRevision = 0;
   #writingRevision: number | null = null;
@@ -48,18 +48,18 @@ export class SaveProgress {
   }
 
   get #limitMs(): number {
-    return STALL_MS + savingDelayMs([this.pace]);
+    return STALL_MS + savingDelayMs([this.diskLatency]);
   }
 
   /** Returns true once, when the current write has taken so long that it is considered failed. */
-  noteTime(nowMs: number): boolean {
+  detectStall(nowMs: number): boolean {
     if (this.#isStalled || this.#writingRevision === null) return false;
     this.#isStalled = nowMs - this.#writingSinceMs >= this.#limitMs;
     return this.#isStalled;
   }
 
   /** Registers a change of the persistent state, and returns its revision. */
-  noteChange(): number {
+  recordChange(): number {
     return ++this.#revision;
   }
 
@@ -78,7 +78,7 @@ export class SaveProgress {
     invariant(revision > this.#savedRevision, 'no write puts an older state on disk');
     this.#writingRevision = null;
     this.#isStalled = false;
-    this.pace.noteWrite(nowMs - this.#writingSinceMs);
+    this.diskLatency.recordWrite(nowMs - this.#writingSinceMs);
     if (hasSucceeded) this.#savedRevision = revision;
     this.#failure = hasSucceeded ? null : { revision, retryAtMs: nowMs + RETRY_MS };
   }

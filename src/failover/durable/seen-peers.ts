@@ -1,28 +1,28 @@
 /** A server remembers the groups and replicas that it has met, so that it can tell a new group from one whose master has lost its data. */
-import { MOST_VISITORS, type DissolvedGroup, type GroupAnswer } from './answer.js';
+import { MAX_ADDRESS_HINTS, type DissolvedGroup, type VoterStatus } from './voter-status.js';
 import type { GroupRecord } from './group-record.js';
 import { hasFormed } from './quorum.js';
 
-const KEPT_DISSOLVED_GROUPS = 8;
+const MAX_DISSOLVED_GROUPS = 8;
 
 export class SeenPeers {
   /** The groups that this master has dissolved, the latest first. */
   dissolved: readonly DissolvedGroup[] = [];
   /** The latest statuses of the replicas that have connected to this master. */
-  replicas: readonly GroupAnswer[] = [];
+  replicas: readonly VoterStatus[] = [];
   /** Since durable mode is on, this server has met a member of a group that may have acknowledged writes. */
   hasMetGroup = false;
 
-  noteGroup(record: GroupRecord | null): void {
+  recordGroup(record: GroupRecord | null): void {
     this.hasMetGroup ||= record !== null && hasFormed(record);
   }
 
-  noteReplica(replica: GroupAnswer): void {
+  recordReplica(replica: VoterStatus): void {
     const others = this.replicas.filter(({ id }) => id !== replica.id);
-    this.replicas = [replica, ...others].slice(0, MOST_VISITORS);
+    this.replicas = [replica, ...others].slice(0, MAX_ADDRESS_HINTS);
   }
 
-  noteDissolved({ group, term }: GroupRecord): void {
-    this.dissolved = [{ group, term }, ...this.dissolved].slice(0, KEPT_DISSOLVED_GROUPS);
+  recordDissolved({ group, term }: GroupRecord): void {
+    this.dissolved = [{ group, term }, ...this.dissolved].slice(0, MAX_DISSOLVED_GROUPS);
   }
 }

@@ -19,7 +19,7 @@ export interface Term {
 
 const MEMBER_ID = /^[0-9a-f]{40}$/;
 /** The jump in the term number at a forced promotion: more elections than a member can miss. */
-const UNKNOWN_TERMS = 1_000_000;
+const FORCED_TERM_GAP = 1_000_000;
 
 export const NO_MEMBER = '0'.repeat(40) as MemberId;
 /** Earlier than all terms of masters. */
@@ -46,12 +46,12 @@ export function termAfter(owner: MemberId, terms: readonly Term[]): Term {
  * with a later term, it would erase the writes of this master.
  */
 export function forcedTermAfter(owner: MemberId, terms: readonly Term[]): Term {
-  return { number: termAfter(owner, terms).number + UNKNOWN_TERMS, owner };
+  return { number: termAfter(owner, terms).number + FORCED_TERM_GAP, owner };
 }
 
 /** Whether an operator has forced a master between these terms. */
 export function isForcedSince(earlier: Term, later: Term): boolean {
-  return later.number - earlier.number > UNKNOWN_TERMS;
+  return later.number - earlier.number > FORCED_TERM_GAP;
 }
 
 export function formatTerm({ number, owner }: Term): string {

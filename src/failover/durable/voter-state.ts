@@ -1,6 +1,6 @@
 /** This server as a member of a durable group, in any role: its vote, the latest membership record, and the state of its dataset. */
 import { isSameAddress } from './addresses.js';
-import { MOST_VISITORS, type GroupAnswer } from './answer.js';
+import { MAX_ADDRESS_HINTS, type VoterStatus } from './voter-status.js';
 import {
   allMembers,
   compareRecords,
@@ -15,21 +15,21 @@ import {
   NO_HISTORY,
   parseStoredTerm,
   type HistoryPosition,
-} from './history.js';
+} from './history-position.js';
 import { invariant } from './invariant.js';
-import { isClaimTrue, LogClaims, type LogOffsets } from './log-claim.js';
+import { isClaimTrue, DurabilityClaims, type LogOffsets } from './durability-claim.js';
 import { hasLoggedAll, olderStateAt, placeWithoutTerm } from './older-files.js';
 import type { PersistentState } from './persistent-state.js';
 import { SaveProgress } from './save-progress.js';
-import type { GroupRandom, LoadedDataset, ServerFacts, Start } from './steps.js';
+import type { GroupRandom, LoadedDataset, ServerFacts, StartupState } from './machine-types.js';
 import { compareTerms, NO_TERM, type MemberId, type Term } from './term.js';
 
 /** The number of former ids that are kept besides those that the record names. A later record of the master may name them. */
-const KEPT_FORMER_IDS = 8;
+const MAX_FORMER_IDS = 8;
 
 export class VoterState {
   readonly saves = new SaveProgress();
-  readonly claims = new LogClaims(this.saves);
+  readonly claims = new DurabilityClaims(this.saves);
   id: MemberId;
   /** The ids that this server has given up, the latest first. */
   formerIds: readonly MemberId[] = [];
@@ -70,13 +70,13 @@ export class VoterState {
   }
 
   /** This server has all writes that it has acknowledged. */
-  get isWhole(): boolean {
+  get isIntact(): boolean {
     return !this.#isRecovering && !this.#isDiscarded;
   }
 
   /** The membership record names this server, and the server is intact. */
   get isMember(): boolean {
-    return this.record !== null && hasMember(this.record, this.id) && this.isWhole;
+    return this.record !== null && hasMember(this.record, this.id) && this.isIntact;
   }
 
   get isHeir(): boolean {
@@ -134,7 +134,7 @@ export class VoterState {
   }
 
   /** The part of this server's status that does not depend on its role. */
-  describe(facts: ServerFacts): Omit<GroupAnswer, 'isMaster'> {
+  describe(facts: ServerFacts): Omit<VoterStatus, 'isMaster'> {
     const { id, formerIds, promised, record } = this;
     return {
       id,
@@ -146,19 +146,19 @@ export class VoterState {
       leaseMs: facts.leaseMs,
       priority: facts.priority,
       isInPreferredZone: facts.isInPreferredZone || undefined,
-      handicap: facts.handicap || undefined,
+      handicap: facts.electionPenalty || undefined,
       isOutvoted: facts.isOutvoted || undefined,
       declaration: facts.declaration,
       formerIds,
       inheritedIds: this.#inheritedIds,
-      isRecovering: !this.isWhole,
+      isRecovering: !this.isIntact,
       isRestored: this.#isRestored,
       isLoading: this.#isDiscarded && facts.isSynchronising,
       hasCopiedData: (this.#hasCopiedData && record === null && !facts.isEmpty) || undefined,
       isIncumbent: facts.master === null,
       isStray: this.isStray(facts) || undefined,
       cannotSave: this.cannotSave(facts) || facts.isFsyncOverdue,
-      slowSaveMs: this.saves.pace.slowSaveMs,
+      slowSaveMs: this.saves.diskLatency.slowSaveMs,
       visitors: this.addressHints.length === 0 ? undefined : this.addressHints,
     };
   }
@@ -172,7 +172,7 @@ export class VoterState {
     return isOnlyClusterNode && (this.record?.members.length ?? 0) > 1;
   }
 
-  isOwn(id: MemberId): boolean {
+  isLocalId(id: MemberId): boolean {
     return id === this.id || this.formerIds.includes(id);
   }
 
@@ -184,7 +184,7 @@ export class VoterState {
    * Restores the state from the group file after a restart. A copied file does not give this server its id, because the copy may be old, or
    * come from a server that still runs.
    */
-  restore({ saved, dataset, isFileCopied }: Start, { log, acknowledgements }: ServerFacts): void {
+  restore({ saved, dataset, isFileCopied }: StartupState, { log, acknowledgements }: ServerFacts): void {
     if (saved === null) {
       const group = groupOfStoredTerm(dataset?.term);
       if (dataset !== null && group !== null && acknowledgements > 0)
@@ -208,24 +208,24 @@ export class VoterState {
     this.claims.current = claim;
     const history = lastMarkOf(dataset, saved);
     this.#isRestored = true;
-    const isOlderMaster = log.keeps === 'synced' && hasLoggedAll(older, dataset);
+    const isOlderMaster = log.durability === 'synced' && hasLoggedAll(older, dataset);
     if (isOlderMaster || !isFileCopied) this.id = saved.id;
     else this.#retire(saved.id);
-    const isWhole =
+    const isIntact =
       isOlderMaster ||
       (this.id === saved.id && isClaimTrue(claim, log, acknowledgedPart(dataset, record), history));
-    this.#isRecovering = record !== null && !isWhole;
-    this.#frozenHistory = loadedHistory(dataset, history, isWhole);
-    if (isFileCopied) this.#promiseRevision = this.saves.noteChange();
+    this.#isRecovering = record !== null && !isIntact;
+    this.#frozenHistory = loadedHistory(dataset, history, isIntact);
+    if (isFileCopied) this.#promiseRevision = this.saves.recordChange();
   }
 
   /** Keeps the durability claim in the group file as strong as the dataset and the AOF allow. */
-  followLog(facts: ServerFacts): void {
+  updateClaim(facts: ServerFacts): void {
     // The old files stay until those of the new dataset are complete. The replica acknowledges nothing meanwhile.
     const isReplacing = this.#isDiscarded || (facts.log.isBeingBuilt && facts.master !== null);
     if (isReplacing && !this.#isRecovering && this.claims.current?.kind !== 'stopped') return;
-    const mayClaim = this.isWhole && this.promised.number > 0;
-    this.claims.follow(
+    const mayClaim = this.isIntact && this.promised.number > 0;
+    this.claims.update(
       mayClaim ? facts.log : null,
       mayClaim && facts.stop !== null
         ? { history: this.history(facts), isSaved: facts.stop === 'saved' }
@@ -234,12 +234,12 @@ export class VoterState {
   }
 
   /** Remembers the address from which a replica or a candidate has connected. It may differ from the recorded one. */
-  noteAddressHint(address: MemberAddress): void {
+  recordAddressHint(address: MemberAddress): void {
     const others = this.addressHints.filter((each) => !isSameAddress(each, address));
-    this.addressHints = [address, ...others].slice(0, MOST_VISITORS);
+    this.addressHints = [address, ...others].slice(0, MAX_ADDRESS_HINTS);
   }
 
-  noteAnnouncement(record: GroupRecord, peerHost: string): void {
+  recordAnnouncement(record: GroupRecord, peerHost: string): void {
     if (record.group !== this.record?.group || compareTerms(record.term, this.record.term) <= 0) return;
     const master = allMembers(record).find(({ id }) => id === record.master);
     if (master !== undefined) this.announcedMaster = { host: peerHost, port: (master.local ?? master).port };
@@ -249,7 +249,7 @@ export class VoterState {
   promise(term: Term): number {
     if (compareTerms(term, this.promised) <= 0) return this.saves.revision;
     this.promised = term;
-    return (this.#promiseRevision = this.saves.noteChange());
+    return (this.#promiseRevision = this.saves.recordChange());
   }
 
   /**
@@ -263,7 +263,7 @@ export class VoterState {
     this.#older = olderStateAt(offset);
     this.promise(record.term);
     this.resumeVote(record);
-    return (this.#recordRevision = this.saves.noteChange());
+    return (this.#recordRevision = this.saves.recordChange());
   }
 
   /** Replaces the current record by the same record with better addresses. */
@@ -274,7 +274,7 @@ export class VoterState {
       'an amendment keeps term and version',
     );
     this.record = record;
-    this.saves.noteChange();
+    this.saves.recordChange();
   }
 
   /** A server that has rejoined the group that it left votes for its former id again, once it knows all that this id knew. */
@@ -292,7 +292,7 @@ export class VoterState {
     invariant(record.master === this.id, 'a master proposes only its own records');
     this.proposal = record;
     this.#older = olderStateAt(offset);
-    return this.saves.noteChange();
+    return this.saves.recordChange();
   }
 
   /** Forgets a group that has ended, or in which this server has acknowledged nothing. */
@@ -304,7 +304,7 @@ export class VoterState {
     this.#inheritedIds = [];
     this.#isRecovering = false;
     if (this.#frozenHistory !== null) this.#frozenHistory = NO_HISTORY;
-    this.saves.noteChange();
+    this.saves.recordChange();
   }
 
   /** Leaves a group that may go on. Its master must learn that the id is retired if this server joins again. */
@@ -317,7 +317,7 @@ export class VoterState {
     this.#left = vote;
   }
 
-  noteDatasetDiscarded(): void {
+  onDatasetDiscarded(): void {
     this.#isDiscarded = true;
     this.#hasCopiedData = true;
     this.orphan = null;
@@ -325,43 +325,43 @@ export class VoterState {
   }
 
   /** The dataset was reloaded from the AOF, so the server is in the same state as after a restart. */
-  noteReloaded(dataset: LoadedDataset | null, isIntact: boolean): void {
+  onReloaded(dataset: LoadedDataset | null, hasRequiredWrites: boolean): void {
     this.#isDiscarded = false;
     this.#isRestored = true;
-    this.#isRecovering ||= !isIntact && this.record !== null;
-    this.#frozenHistory = loadedHistory(dataset, lastMarkOf(dataset, this.persistent), this.isWhole);
+    this.#isRecovering ||= !hasRequiredWrites && this.record !== null;
+    this.#frozenHistory = loadedHistory(dataset, lastMarkOf(dataset, this.persistent), this.isIntact);
   }
 
   /**
    * The dataset is now a prefix of the master's history. After a snapshot the server is recovering, because the snapshot may be older than
    * the dataset that it replaced.
    */
-  noteSynchronised(): void {
+  onSynchronised(): void {
     this.#isRecovering ||= this.#isDiscarded && this.record !== null;
     this.#isDiscarded = false;
-    this.thaw();
+    this.unfreezeHistory();
   }
 
   /** The dataset is now a prefix of another replica's history. This server has still had no master since its start. */
-  noteCaughtUp(wasRestored: boolean): void {
-    this.noteSynchronised();
+  onCaughtUp(wasRestored: boolean): void {
+    this.onSynchronised();
     this.#isRestored = wasRestored;
   }
 
   /** This server has won an election, or has caught up with a leading master. Either way it has all acknowledged writes. */
-  noteWhole(): void {
+  markIntact(): void {
     this.#isRecovering = false;
   }
 
   /** Freezes the reported history position, because this server has become a master and does not lead yet. */
-  freeze(facts: ServerFacts): void {
+  freezeHistory(facts: ServerFacts): void {
     this.#frozenHistory = this.history(facts);
     this.#isRecovering ||= this.#isDiscarded;
     this.#isDiscarded = false;
   }
 
   /** Unfreezes the reported history position, because this server's stream is the group's again. */
-  thaw(): void {
+  unfreezeHistory(): void {
     this.orphan = null;
     this.addressHints = [];
     this.announcedMaster = null;
@@ -372,7 +372,7 @@ export class VoterState {
   #retire(id: MemberId): void {
     const members = this.record === null ? [] : allMembers(this.record);
     this.formerIds = [id, ...this.formerIds].filter(
-      (each, index) => index < KEPT_FORMER_IDS || members.some((member) => member.id === each),
+      (each, index) => index < MAX_FORMER_IDS || members.some((member) => member.id === each),
     );
     this.#inheritedIds = [id, ...this.#inheritedIds].filter((each) => this.formerIds.includes(each));
   }
@@ -385,10 +385,10 @@ export class VoterState {
 function loadedHistory(
   dataset: LoadedDataset | null,
   mark: HistoryPosition,
-  isWhole: boolean,
+  isIntact: boolean,
 ): HistoryPosition {
   const hasUnmarkedWrites = dataset?.ending === 'cut' && dataset.isAhead && mark !== NO_HISTORY;
-  return !isWhole && hasUnmarkedWrites ? justAfter(mark) : mark;
+  return !isIntact && hasUnmarkedWrites ? justAfter(mark) : mark;
 }
 
 function lastMarkOf(dataset: LoadedDataset | null, { record, older }: PersistentState): HistoryPosition {

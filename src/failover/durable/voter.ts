@@ -3,9 +3,9 @@
  * history position to the candidate.
  */
 import { PROTOCOL_VERSION } from '../protocol-version.js';
-import type { GroupAnswer } from './answer.js';
+import type { VoterStatus } from './voter-status.js';
 import { formatRecord, parseAddress, parseRecord, type GroupRecord } from './group-record.js';
-import type { Step } from './steps.js';
+import type { Step } from './machine-types.js';
 import { compareTerms, formatTerm, NO_TERM, parseTerm, type Term } from './term.js';
 import { impliedVoteVersion } from './version-6.js';
 import type { VoterState } from './voter-state.js';
@@ -47,20 +47,20 @@ export class Voter {
   constructor(private readonly member: VoterState) {}
 
   /** Handles a vote or pre-vote request. Returns true if this server makes a new promise. */
-  takeRequest({ actions }: Step, request: number, term: Term): boolean {
-    const order = compareTerms(term, this.member.promised);
-    if (order > 0) actions.push({ do: 'fence' });
+  handleVoteRequest({ actions }: Step, request: number, term: Term): boolean {
+    const comparison = compareTerms(term, this.member.promised);
+    if (comparison > 0) actions.push({ do: 'fence' });
     // A pre-vote and a superseded candidate get no promise, so their responses do not wait for the disk.
-    const isPromise = order >= 0 && compareTerms(term, NO_TERM) > 0;
+    const isPromise = comparison >= 0 && compareTerms(term, NO_TERM) > 0;
     this.#waiting.push({ request, revision: isPromise ? this.member.promise(term) : 0 });
-    return order > 0;
+    return comparison > 0;
   }
 
-  advance({ actions }: Step, answer: () => GroupAnswer): void {
+  advance({ actions }: Step, getStatus: () => VoterStatus): void {
     const { saves } = this.member;
     this.#waiting = this.#waiting.filter(({ request, revision }) => {
-      if (saves.hasSaved(revision)) actions.push({ do: 'vote', request, answer: answer() });
-      else if (saves.hasFailed(revision)) actions.push({ do: 'vote', request, answer: null });
+      if (saves.hasSaved(revision)) actions.push({ do: 'vote', request, status: getStatus() });
+      else if (saves.hasFailed(revision)) actions.push({ do: 'vote', request, status: null });
       else return true;
       return false;
     });

@@ -5,7 +5,7 @@
  * no record, not even the one that replaces the witness.
  */
 import { hasAddress, isSameAddress } from './addresses.js';
-import type { GroupAnswer } from './answer.js';
+import type { VoterStatus } from './voter-status.js';
 import {
   compareRecords,
   witnessesIn,
@@ -13,7 +13,7 @@ import {
   type GroupRecord,
   type MemberAddress,
 } from './group-record.js';
-import type { AddressedAnswer, Poll } from './poll.js';
+import type { PollResponse, Poll } from './poll.js';
 import { compareTerms, type MemberId } from './term.js';
 
 export class WitnessTracker {
@@ -21,10 +21,10 @@ export class WitnessTracker {
   addresses: readonly MemberAddress[] = [];
   #configured: MemberAddress | null = null;
   /** The last response from each witness address, unless that witness has missed a poll since. */
-  #answers: readonly AddressedAnswer[] = [];
+  #responses: readonly PollResponse[] = [];
 
   get responsiveAddresses(): MemberAddress[] {
-    return this.#answers.map(({ address }) => address);
+    return this.#responses.map(({ address }) => address);
   }
 
   /** Processes the witnesses' responses without waiting for the end of the poll, because writes may be waiting for them. */
@@ -32,9 +32,9 @@ export class WitnessTracker {
     const listed = configured === null ? [] : [configured];
     this.#configured = configured;
     this.addresses = [...listed, ...witnessesIn(record).filter((each) => !hasAddress(listed, each))];
-    this.#answers = this.addresses.flatMap((asked) =>
-      (poll === null || poll.isAwaiting(asked) ? this.#answers : poll.answers).filter(
-        ({ address, answer }) => answer.isWitness === true && isSameAddress(address, asked),
+    this.#responses = this.addresses.flatMap((polled) =>
+      (poll === null || poll.isAwaiting(polled) ? this.#responses : poll.responses).filter(
+        ({ address, status }) => status.isWitness === true && isSameAddress(address, polled),
       ),
     );
   }
@@ -42,32 +42,32 @@ export class WitnessTracker {
   /** The witness for the next record: the configured one, if it is present and stays a witness. */
   wanted(record: GroupRecord): GroupMember | null {
     const found = this.#following(record).find(
-      ({ address, answer }) =>
-        this.#configured !== null && isSameAddress(address, this.#configured) && answer.isLeaving !== true,
+      ({ address, status }) =>
+        this.#configured !== null && isSameAddress(address, this.#configured) && status.isLeaving !== true,
     );
-    return found === undefined ? null : { id: found.answer.id, ...found.address };
+    return found === undefined ? null : { id: found.status.id, ...found.address };
   }
 
   /** The statuses of the witnesses that follow this master. */
-  answers(record: GroupRecord): GroupAnswer[] {
-    return this.#following(record).map(({ answer }) => answer);
+  responses(record: GroupRecord): VoterStatus[] {
+    return this.#following(record).map(({ status }) => status);
   }
 
   /** The witnesses that respond, and follow this master. */
   present(record: GroupRecord): MemberId[] {
-    return this.#following(record).map(({ answer }) => answer.id);
+    return this.#following(record).map(({ status }) => status.id);
   }
 
   /** The witnesses that follow this master and have persisted this record. */
   informed(record: GroupRecord): MemberId[] {
-    return this.#following(record).flatMap(({ answer }) =>
-      answer.record !== null && compareRecords(answer.record, record) === 0 ? [answer.id] : [],
+    return this.#following(record).flatMap(({ status }) =>
+      status.record !== null && compareRecords(status.record, record) === 0 ? [status.id] : [],
     );
   }
 
-  #following({ group, term }: GroupRecord): AddressedAnswer[] {
-    return this.#answers.filter(
-      ({ answer }) => answer.record?.group === group && compareTerms(answer.promised, term) === 0,
+  #following({ group, term }: GroupRecord): PollResponse[] {
+    return this.#responses.filter(
+      ({ status }) => status.record?.group === group && compareTerms(status.promised, term) === 0,
     );
   }
 }

@@ -2,9 +2,9 @@
  * A voter without data. It keeps a promise and the latest membership record, and so tells a candidate which servers are in sync. Its
  * response may be sent only when its state is on disk.
  */
-import type { GroupAnswer } from './answer.js';
+import type { VoterStatus } from './voter-status.js';
 import { compareRecords, type GroupRecord } from './group-record.js';
-import { NO_HISTORY } from './history.js';
+import { NO_HISTORY } from './history-position.js';
 import { olderStateAt } from './older-files.js';
 import type { PersistentState } from './persistent-state.js';
 import { hasFormed } from './quorum.js';
@@ -46,7 +46,7 @@ export function witnessAfter(
 }
 
 /** The status that a witness reports. It has no link to the master, so it agrees with each replica that has lost the master. */
-export function witnessAnswer({ id, promised, record }: PersistentState): GroupAnswer {
+export function witnessStatus({ id, promised, record }: PersistentState): VoterStatus {
   return {
     id,
     formerIds: [],

@@ -7,22 +7,22 @@ import type { Timer } from '../../base/platform/platform.js';
 import type { Request } from '../../base/resp/request.js';
 import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import { tellsOfData } from '../../engine/server/clients/plain-replies.js';
+import { revealsData } from '../../engine/server/clients/plain-replies.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
-import { isOwnPart } from './guards.js';
-import { OWN_USER_PREFIX } from './protocol.js';
-import { CLIENT_WAIT_MS } from './times.js';
+import { isInternalClient } from './command-guards.js';
+import { INTERNAL_USER_PREFIX } from './member-protocol.js';
+import { CLIENT_WAIT_MS } from './timeouts.js';
 
-const REFUSAL = 'LOADING This member has not got the users and settings of its group yet';
+const LOADING_ERROR = 'LOADING This member has not got the users and settings of its group yet';
 
 export class AccessGate {
   /** The id of the gate's current closure; 0 while the gate is open. */
-  closing = 0;
-  private count = 0;
+  closureId = 0;
+  private closureCount = 0;
   private isPromoted = false;
   /** While this timer runs, commands wait for the gate. Afterwards they get an error immediately. */
-  private holding: Timer | null = null;
+  private holdTimer: Timer | null = null;
   private readonly waiting = new Set<Client>();
 
   constructor(
@@ -30,24 +30,24 @@ export class AccessGate {
     private readonly onChange: () => void,
   ) {
     server.clientCloseListeners.push((client) => this.waiting.delete(client));
-    server.closeListeners.push(() => this.holding?.cancel());
+    server.closeListeners.push(() => this.holdTimer?.cancel());
   }
 
   close(cause: 'start' | 'promotion' | 'absence'): void {
-    if (cause === 'absence' && this.closing !== 0) return;
-    this.closing = ++this.count;
+    if (cause === 'absence' && this.closureId !== 0) return;
+    this.closureId = ++this.closureCount;
     this.isPromoted = cause === 'promotion';
-    this.holding?.cancel();
-    this.holding = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {
+    this.holdTimer?.cancel();
+    this.holdTimer = this.server.platform.timers.after(CLIENT_WAIT_MS, () => {
       this.dismissListeners();
       this.release();
     });
     this.onChange();
   }
 
-  open(closing: number): void {
-    if (closing !== this.closing) return;
-    this.closing = 0;
+  open(closureId: number): void {
+    if (closureId !== this.closureId) return;
+    this.closureId = 0;
     this.release();
   }
 
@@ -56,12 +56,12 @@ export class AccessGate {
     if (client.transaction !== null && command.isQueued) return false;
     // The user default may still run commands that reveal no data, because `vedette status` must be able to query the servers of a broken
     // group.
-    const isNeeded =
+    const needsOpenGate =
       (loginIn(command, request) ?? client.user.name) !== 'default' ||
-      (this.server.role === 'master' && tellsOfData(client, command, request));
-    if (loginIn(command, request)?.startsWith(OWN_USER_PREFIX) === true) return false;
-    if (this.holding === null) return isNeeded && REFUSAL;
-    if (!isNeeded && !(this.isPromoted && command.isAdmin && command.parent !== null)) return false;
+      (this.server.role === 'master' && revealsData(client, command, request));
+    if (loginIn(command, request)?.startsWith(INTERNAL_USER_PREFIX) === true) return false;
+    if (this.holdTimer === null) return needsOpenGate && LOADING_ERROR;
+    if (!needsOpenGate && !(this.isPromoted && command.isAdmin && command.parent !== null)) return false;
     client.postponed = request.keep();
     this.waiting.add(client);
     return true;
@@ -77,14 +77,14 @@ export class AccessGate {
       const { kind, isMonitor, tracking, blocked, user } = client;
       const isListener =
         kind === 'pubsub' || kind === 'replica' || isMonitor || tracking !== null || blocked !== null;
-      if (isListener && user.name !== DEFAULT_USER && !isOwnPart(client))
+      if (isListener && user.name !== DEFAULT_USER && !isInternalClient(client))
         clients.dismiss(client, 'this member cannot tell whether its user is still valid');
     }
   }
 
   private release(): void {
-    this.holding?.cancel();
-    this.holding = null;
+    this.holdTimer?.cancel();
+    this.holdTimer = null;
     for (const client of this.waiting) this.server.resumeLater(client);
     this.waiting.clear();
   }

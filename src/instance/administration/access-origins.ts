@@ -2,7 +2,7 @@
  * Describes which users and settings of a group come from commands, and which from `--config` (access-sections.ts). All strings are bytes.
  */
 import * as v from 'valibot';
-import type { Shaped } from '../../base/platform/json-shapes.js';
+import type { Shaped } from '../../base/platform/json-schemas.js';
 import type { Hashing } from '../../base/platform/platform.js';
 
 /** The INFO section whose value changes with each user and setting. Each of these sections has one field, named like the section. */

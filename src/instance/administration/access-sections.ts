@@ -9,12 +9,12 @@ import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
 import { fingerprintOf, ORIGINS_SECTION, REVISION_SECTION, type AccessOrigins } from './access-origins.js';
-import { partsOf, subjectOf, type Subject } from './changes.js';
-import type { GroupValues } from './group-values.js';
-import { isOfGroup } from './guards.js';
+import { parseSubject, subjectOf, type Subject } from './changes.js';
+import type { GroupSettings } from './group-settings.js';
+import { isGroupWide } from './command-guards.js';
 import { FENCE } from './harmful-values.js';
 
-export function addAccessSections(server: Server, values: GroupValues): void {
+export function addAccessSections(server: Server, values: GroupSettings): void {
   const add = (name: string, title: string, value: () => string): void =>
     server.info.add(INFO_ORDER.debug, {
       name,
@@ -29,16 +29,18 @@ export function addAccessSections(server: Server, values: GroupValues): void {
   );
 }
 
-function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
+function originsOf({ platform }: Server, values: GroupSettings): AccessOrigins {
   const { horizon, list } = values.changes.all();
   const isChanged = (subject: Subject): boolean => (values.changes.get(subject)?.words ?? null) !== null;
   const lines = values.files.map(([subject]) => subject);
-  const changes = list.map(({ subject }) => subject).filter((subject) => partsOf(subject).kind !== 'file');
+  const changes = list
+    .map(({ subject }) => subject)
+    .filter((subject) => parseSubject(subject).kind !== 'file');
   const users = [
     subjectOf('user', DEFAULT_USER),
-    ...lines.filter((subject) => partsOf(subject).kind === 'user'),
+    ...lines.filter((subject) => parseSubject(subject).kind === 'user'),
   ];
-  const fingerprint = (subject: Subject): string => fingerprintOf(platform.hash, partsOf(subject).name);
+  const fingerprint = (subject: Subject): string => fingerprintOf(platform.hash, parseSubject(subject).name);
   return {
     // A nonzero horizon means that the tombstone of a deletion was purged.
     hasChanges: horizon > 0 || changes.length > 0,
@@ -46,7 +48,7 @@ function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
     fileUsers: users.filter((subject) => !isChanged(subject)).map(fingerprint),
     overriddenUsers: users.filter(isChanged).map(fingerprint),
     settings: [...new Set([...lines, ...changes.filter(isChanged)])].sort().flatMap((subject) => {
-      const { kind, name } = partsOf(subject);
+      const { kind, name } = parseSubject(subject);
       if (kind !== 'setting' || !isPortable(name)) return [];
       const [value] = values.read(subject);
       // The fence of a group that is being migrated away is left out, because it must not stop the writes of a group restored from the
@@ -56,7 +58,7 @@ function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
         name,
         value,
         isFromFile: !isChanged(subject),
-        startValue: values.atStart.get(subject)?.[0] ?? value,
+        startValue: values.startupValues.get(subject)?.[0] ?? value,
       };
     }),
   };
@@ -64,7 +66,7 @@ function originsOf({ platform }: Server, values: GroupValues): AccessOrigins {
 
 function isPortable(text: string): boolean {
   const name = directiveNameOf(text);
-  if (name === null || !isOfGroup(name)) return false;
+  if (name === null || !isGroupWide(name)) return false;
   const directive: Directive<unknown> = DIRECTIVES[name];
   return directive.immutable !== true && directive.protected !== true && directive.sensitive !== true;
 }

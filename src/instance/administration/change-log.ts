@@ -23,20 +23,20 @@ export interface Replacement {
 /** All changes with their sequence numbers. */
 export interface ChangeSnapshot extends Changes {
   readonly sequences?: readonly number[];
-  readonly leastSequence?: number;
+  readonly minSequence?: number;
 }
 
 export class ChangeLog {
   horizon: number;
   /** The minimum sequence number for an incremental read. A reader before it may have missed a tombstone that was purged. */
-  private leastSequence: number;
+  private minSequence: number;
   private entries: Entry[] = [];
   private readonly current = new BytesMap<Entry>();
   private readonly tombstones = new Set<Entry>();
 
-  constructor({ horizon, list, sequences = [], leastSequence = 0 }: ChangeSnapshot) {
+  constructor({ horizon, list, sequences = [], minSequence = 0 }: ChangeSnapshot) {
     this.horizon = horizon;
-    this.leastSequence = leastSequence;
+    this.minSequence = minSequence;
     for (const [index, change] of list.entries()) this.put(change, sequences[index] ?? 0);
   }
 
@@ -50,14 +50,14 @@ export class ChangeLog {
 
   /** The changes for a reader that has those up to this sequence number. */
   after(sequence: number): Changes {
-    if (sequence < this.leastSequence) return this.all();
+    if (sequence < this.minSequence) return this.all();
     const list = this.entriesAfter(sequence).map(({ change }) => change);
     return { horizon: this.horizon, list, isPartial: true };
   }
 
   snapshot(): ChangeSnapshot {
     const sequences = this.entriesAfter(-1).map(({ sequence }) => sequence);
-    return { sequences, leastSequence: this.leastSequence, ...this.all() };
+    return { sequences, minSequence: this.minSequence, ...this.all() };
   }
 
   /** The tombstones up to this version. */
@@ -70,8 +70,8 @@ export class ChangeLog {
     const replacements = other.horizon > this.horizon ? this.raiseHorizon(other, sequence) : [];
     for (const after of other.list) {
       const before = this.get(after.subject);
-      const isForgotten = other.horizon < this.horizon && after.version <= this.horizon;
-      if (before === undefined ? isForgotten : !isLater(after, before)) continue;
+      const isPurged = other.horizon < this.horizon && after.version <= this.horizon;
+      if (before === undefined ? isPurged : !isLater(after, before)) continue;
       this.put(after, sequence);
       replacements.push({ subject: after.subject, before, after });
     }
@@ -82,23 +82,23 @@ export class ChangeLog {
   /** Purges the changes that the other copy has purged. */
   private raiseHorizon({ horizon, list, isPartial = false }: Changes, sequence: number): Replacement[] {
     const kept = new BytesSet(list.map(({ subject }) => subject));
-    const forgotten: Replacement[] = [];
+    const purged: Replacement[] = [];
     for (const entry of isPartial ? [...this.tombstones] : this.entriesAfter(-1)) {
       const { change } = entry;
       if (change.version > horizon) continue;
       if (!kept.has(change.subject)) {
         this.remove(entry);
-        this.leastSequence = Math.max(this.leastSequence, entry.sequence);
-        forgotten.push({ subject: change.subject, before: change });
+        this.minSequence = Math.max(this.minSequence, entry.sequence);
+        purged.push({ subject: change.subject, before: change });
       } else if (isTombstone(change)) {
         // A kept tombstone gets a new sequence number, so that readers receive it together with the new horizon, and keep it too.
         this.put(change, sequence);
       }
     }
     // Readers must fetch all changes again, because this copy may never have had the purged tombstones.
-    if (!isPartial) this.leastSequence = sequence;
+    if (!isPartial) this.minSequence = sequence;
     this.horizon = horizon;
-    return forgotten;
+    return purged;
   }
 
   private entriesAfter(sequence: number): Entry[] {

@@ -6,15 +6,15 @@
  */
 import * as v from 'valibot';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
-import { count, parseJson, type Shape } from '../../base/platform/json-shapes.js';
+import { count, parseJson, type Shape } from '../../base/platform/json-schemas.js';
 import { ChangeLog, type ChangeSnapshot } from './change-log.js';
-import { changesFields, positionShape, type Position } from './changes.js';
+import { changesFields, positionShape, type LedgerPosition } from './changes.js';
 
 export const CHANGES_FILE = 'changes.json';
 
 export interface ChangesLine {
   /** With the last positions of the member's runs. */
-  readonly changes: ChangeSnapshot & { readonly runs?: readonly Position[] };
+  readonly changes: ChangeSnapshot & { readonly runs?: readonly LedgerPosition[] };
   /**
    * Whether this ledger has had all acknowledged changes at some point. Until then a ledger on a new disk must not be trusted in place of
    * the lost one.
@@ -26,7 +26,7 @@ export const changesLineFields = {
   changes: v.object({
     ...changesFields,
     sequences: v.optional(v.array(count)),
-    leastSequence: v.optional(count),
+    minSequence: v.optional(count),
     runs: v.optional(v.array(positionShape)),
   }),
   isInformed: v.boolean(),
@@ -36,7 +36,7 @@ export interface ChangesFile<Line> {
   readonly lines: readonly Line[];
   readonly changes: ChangeLog;
   /** The last position of each process run, the latest run last. */
-  readonly runs: readonly Position[];
+  readonly runs: readonly LedgerPosition[];
   readonly isInformed: boolean;
   /** The file ends with a complete line, so that another one can be appended. */
   readonly isIntact: boolean;

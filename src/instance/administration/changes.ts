@@ -3,7 +3,7 @@
  * user and directive the latest change wins (change-log.ts). Pure.
  */
 import * as v from 'valibot';
-import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
 
 /** What a change applies to: `user NAME` or `setting NAME`, as bytes. `file NAME` stands for the `--config` file of a member. */
 export type Subject = string;
@@ -12,14 +12,14 @@ export type Subject = string;
  * The ACL rules of a user, with hashed passwords, or the value of a directive as a single element. An empty list means that the user does
  * not exist.
  */
-export type Words = readonly string[];
+export type SubjectValue = readonly string[];
 
-export type Assignment = readonly [Subject, Words];
+export type Assignment = readonly [Subject, SubjectValue];
 
 export interface Change {
   readonly subject: Subject;
   /** The new value. Null if the change was reverted, so that each member follows its own `--config`. */
-  readonly words: Words | null;
+  readonly words: SubjectValue | null;
   /** The time of the change in Unix milliseconds, raised if necessary to exceed the version of the previous change. */
   readonly version: number;
   /** The name of the member that made the change. */
@@ -42,7 +42,7 @@ export interface Changes {
  * A position in the history of one member's ledger. It includes the process run, because a new run may reuse sequence numbers that a crash
  * has lost.
  */
-export interface Position {
+export interface LedgerPosition {
   readonly run: string;
   readonly sequence: number;
 }
@@ -53,7 +53,7 @@ const words = v.array(v.string());
 
 export const assignmentShape: Shape<Assignment> = v.strictTuple([v.string(), words]);
 
-export const positionShape: Shape<Position> = v.object({ run: hex, sequence: count });
+export const positionShape: Shape<LedgerPosition> = v.object({ run: hex, sequence: count });
 
 export const changesFields = {
   horizon: count,
@@ -74,11 +74,11 @@ export function subjectOf(kind: 'user' | 'setting' | 'file', name: string): Subj
   return `${kind} ${name}`;
 }
 
-export function partsOf(subject: Subject): { readonly kind: string; readonly name: string } {
+export function parseSubject(subject: Subject): { readonly kind: string; readonly name: string } {
   const blank = subject.indexOf(' ');
   return { kind: subject.slice(0, blank), name: subject.slice(blank + 1) };
 }
 
-export function isSameWords(a: Words | null | undefined, b: Words | null | undefined): boolean {
+export function isSameValue(a: SubjectValue | null | undefined, b: SubjectValue | null | undefined): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }

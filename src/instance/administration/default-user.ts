@@ -30,7 +30,7 @@ export function isPasswordRule(rule: string): boolean {
  * Advice on what to do instead, if these rules of ACL SETUSER would harm the group; otherwise null. The command itself refuses invalid
  * rules.
  */
-export function wayForDefaultUser(server: Server, rules: readonly string[]): string | null {
+export function adviceForDefaultUser(server: Server, rules: readonly string[]): string | null {
   const { acl } = server;
   const changed = acl.changedCopy(DEFAULT_USER, rules);
   if (typeof changed === 'string') return null;

@@ -19,21 +19,21 @@ type NumericName = {
 }[DirectiveName];
 type Rules = Readonly<Partial<Record<DirectiveName, Rule>>>;
 
-const NO_LINK = 'the links between the members would break';
-const NO_COPY = 'a new member would wait too long for its copy';
-const NO_START = 'a server that loads its data would seem to hang';
-const NO_OUTCOME = 'a failover would lose the replies to commands in flight';
+const BREAKS_LINKS = 'the links between the members would break';
+const DELAYS_FULL_SYNC = 'a new member would wait too long for its copy';
+const STALLS_STARTUP = 'a server that loads its data would seem to hang';
+const LOSES_REPLIES = 'a failover would lose the replies to commands in flight';
 
 const RULES: Rules = {
-  ...atLeast('repl-timeout', 20, NO_LINK),
-  ...atMost('repl-ping-replica-period', 10, NO_LINK),
-  ...atMost('repl-diskless-sync-delay', 60, NO_COPY),
-  ...atMost('rdb-key-save-delay', 1000, NO_COPY),
-  ...atMost('key-load-delay', 1000, NO_COPY),
-  ...atMost('loading-process-events-interval-bytes', 16 * MB, NO_START),
-  ...atLeast('session-max-memory', MB, NO_OUTCOME),
-  ...atLeast('session-max-reply-bytes', KB, NO_OUTCOME),
-  ...atLeast('session-timeout', 30, NO_OUTCOME),
+  ...atLeast('repl-timeout', 20, BREAKS_LINKS),
+  ...atMost('repl-ping-replica-period', 10, BREAKS_LINKS),
+  ...atMost('repl-diskless-sync-delay', 60, DELAYS_FULL_SYNC),
+  ...atMost('rdb-key-save-delay', 1000, DELAYS_FULL_SYNC),
+  ...atMost('key-load-delay', 1000, DELAYS_FULL_SYNC),
+  ...atMost('loading-process-events-interval-bytes', 16 * MB, STALLS_STARTUP),
+  ...atLeast('session-max-memory', MB, LOSES_REPLIES),
+  ...atLeast('session-max-reply-bytes', KB, LOSES_REPLIES),
+  ...atLeast('session-timeout', 30, LOSES_REPLIES),
   ...atLeast('shutdown-timeout', 1, 'a stopping master would have no time for a switchover'),
   'min-replicas-to-write': tooManyReplicas,
   'min-replicas-max-lag': tooManyReplicas,
@@ -67,15 +67,15 @@ export function harmOf(name: DirectiveName, values: ConfigValues, hasPassword: b
   return RULES[name]?.(values, hasPassword) ?? null;
 }
 
-function atLeast(name: NumericName, least: number, harm: string): Rules {
+function atLeast(name: NumericName, min: number, harm: string): Rules {
   const rule: Rule = (values) =>
-    values[name] < least ? `With that value ${harm}. Set ${name} to at least ${least}.` : null;
+    values[name] < min ? `With that value ${harm}. Set ${name} to at least ${min}.` : null;
   return { [name]: rule };
 }
 
-function atMost(name: NumericName, most: number, harm: string): Rules {
+function atMost(name: NumericName, max: number, harm: string): Rules {
   const rule: Rule = (values) =>
-    values[name] > most ? `With that value ${harm}. Set ${name} to at most ${most}.` : null;
+    values[name] > max ? `With that value ${harm}. Set ${name} to at most ${max}.` : null;
   return { [name]: rule };
 }
 
@@ -84,7 +84,7 @@ function isTight(limitBytes: number): boolean {
 }
 
 function tightBuffer(name: DirectiveName): string {
-  return `With that value ${NO_LINK}. Set ${name} to at least 64kb, or 0 for no limit.`;
+  return `With that value ${BREAKS_LINKS}. Set ${name} to at least 64kb, or 0 for no limit.`;
 }
 
 function replicaCount(values: ConfigValues): number {
@@ -94,10 +94,10 @@ function replicaCount(values: ConfigValues): number {
 function tooManyReplicas(values: ConfigValues): string | null {
   const replicas = replicaCount(values);
   const hasFailover = replicas > 1 || values['durable-witness'] !== null;
-  const most = hasFailover ? replicas - 1 : replicas;
-  if (values['min-replicas-to-write'] <= most || values['min-replicas-max-lag'] === 0) return null;
+  const max = hasFailover ? replicas - 1 : replicas;
+  if (values['min-replicas-to-write'] <= max || values['min-replicas-max-lag'] === 0) return null;
   const when = values['min-replicas-to-write'] > replicas ? 'immediately' : 'when one member fails';
-  return `Writes would stop ${when}. Set min-replicas-to-write to at most ${most}. To keep each write on more replicas, change --members.`;
+  return `Writes would stop ${when}. Set min-replicas-to-write to at most ${max}. To keep each write on more replicas, change --members.`;
 }
 
 function isBacklogTooLarge(values: ConfigValues): boolean {

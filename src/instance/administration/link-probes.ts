@@ -36,12 +36,12 @@ export class LinkProbes {
     );
   }
 
-  answer({ reply }: Client, padding: string): void {
+  respond({ reply }: Client, padding: string): void {
     const { steadyNowMs, cronTimer } = this.server;
     this.sampleTraffic();
     reply.arrayHeader(5);
     reply.integer(this.isLoaded ? 0 : steadyNowMs - this.loadedAtMs);
-    reply.integer(Number(cronTimer.isResting));
+    reply.integer(Number(cronTimer.isIdle));
     reply.integer(steadyNowMs - this.heavyAtMs);
     reply.integer(this.heavyBytesPerSecond);
     reply.bulk(padding);

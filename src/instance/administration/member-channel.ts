@@ -3,7 +3,7 @@
  * that topic.
  */
 import type { Client } from '../../engine/server/clients/client.js';
-import { changeNotice, type ServerTopic } from './protocol.js';
+import { changeNotice, type ServerTopic } from './member-protocol.js';
 
 export class MemberChannel {
   private client: Client | null = null;
@@ -21,7 +21,7 @@ export class MemberChannel {
     return this.watched.has(topic);
   }
 
-  noteRead(topic: ServerTopic): void {
+  markRead(topic: ServerTopic): void {
     this.watched.add(topic);
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../engine/server/dispatch/command-digest.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { QUICK_REQUEST_BYTES } from '../../engine/server/dispatch/dispatcher.js';
-import type { QuarantinedCall } from './protocol.js';
+import type { QuarantinedCall } from './member-protocol.js';
 
 type Digests = Pick<QuarantinedCall, 'digest' | 'family'>;
 
@@ -31,7 +31,7 @@ export function quarantineRefusal(
   const isQueued = client.transaction !== null && command.isQueued;
   const checksFamily = calls.length > 1 && mayRefuseFamily(command, request);
   let digests: Digests | undefined;
-  let relative: QuarantinedCall | undefined;
+  let sameFamilyCall: QuarantinedCall | undefined;
   for (const call of calls) {
     if (call.isTentative && client.server.role !== 'master') continue;
     const checksCall =
@@ -44,9 +44,9 @@ export function quarantineRefusal(
         `so it is refused for ${call.durationSeconds} seconds. ${ADVICE}`
       );
     if (!checksFamily || digests.family !== call.family) continue;
-    relative ??= call;
+    sameFamilyCall ??= call;
     // The two calls must differ, because one call may have stalled several shards.
-    if (relative.digest !== call.digest)
+    if (sameFamilyCall.digest !== call.digest)
       return (
         `STALLED The command was not executed: two calls of the same script or command have blocked a server for longer than ${call.setting}, ` +
         `so it is refused with any arguments for up to ${call.durationSeconds} seconds. ${ADVICE}`

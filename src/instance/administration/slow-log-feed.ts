@@ -1,14 +1,14 @@
 /** Passes this server's new slow log entries to its member, which adds them to the group's slow log. */
 import * as v from 'valibot';
-import { count, hex, type Shaped } from '../../base/platform/json-shapes.js';
-import { OBSERVER_NAME } from '../../base/resp/observers.js';
+import { count, hex, type Shaped } from '../../base/platform/json-schemas.js';
+import { OBSERVER_NAME } from '../../base/resp/well-known-names.js';
 import type { Server } from '../../engine/server/server.js';
-import { REACTION_MS } from './times.js';
+import { REACTION_TIMEOUT_MS } from './timeouts.js';
 
-export const MOST_SLOW_COMMANDS = 128;
+export const MAX_SLOW_COMMANDS = 128;
 /** Entries are truncated more than in SLOWLOG, because all members get each one. */
-const MOST_WORDS = 8;
-const LONGEST_WORD_BYTES = 100;
+const MAX_ARGS = 8;
+const MAX_ARG_BYTES = 100;
 
 /** The fields of a slow log entry. Strings are bytes, and `words` has the command's arguments. */
 export const slowCommandFields = {
@@ -20,7 +20,7 @@ export const slowCommandFields = {
   clientName: v.string(),
 };
 
-export const slowLogNewsShape = v.object({
+export const slowLogUpdateShape = v.object({
   runId: hex,
   /** The number of SLOWLOG RESET calls since the server started. */
   resets: count,
@@ -28,7 +28,7 @@ export const slowLogNewsShape = v.object({
   entries: v.array(v.object(slowCommandFields)),
 });
 
-export type SlowLogNews = Shaped<typeof slowLogNewsShape>;
+export type SlowLogUpdate = Shaped<typeof slowLogUpdateShape>;
 
 export class SlowLogFeed {
   /** Changes when the slow log has changed, but not more often than the member would poll anyway. */
@@ -41,7 +41,7 @@ export class SlowLogFeed {
   tick(): void {
     const { commandLogs, steadyNowMs } = this.server;
     const revision = commandLogs.slow.nextId + commandLogs.slow.resets;
-    if (revision === this.revision || steadyNowMs - this.changedAtMs < REACTION_MS) return;
+    if (revision === this.revision || steadyNowMs - this.changedAtMs < REACTION_TIMEOUT_MS) return;
     this.revision = revision;
     this.changedAtMs = steadyNowMs;
   }
@@ -50,11 +50,11 @@ export class SlowLogFeed {
    * The new entries as JSON, or empty if the slow log was never used.
    * @param repeatsAll include all entries, because earlier updates may not have arrived
    */
-  takeNews(repeatsAll: boolean): string {
+  takeUpdate(repeatsAll: boolean): string {
     if (this.revision === 0) return '';
     const { runId, commandLogs } = this.server;
     const entries = commandLogs.slow
-      .latest(MOST_SLOW_COMMANDS)
+      .latest(MAX_SLOW_COMMANDS)
       .filter(({ id, isReplayed }) => !isReplayed && (repeatsAll || id >= this.nextId))
       // Monitoring commands are left out, because on a starved machine each read of the slow log would add its own commands.
       .filter(({ clientName }) => clientName !== OBSERVER_NAME)
@@ -62,15 +62,15 @@ export class SlowLogFeed {
         id,
         atSeconds,
         microseconds: amount,
-        words: [...args.slice(0, MOST_WORDS).map(shortened), ...(args.length > MOST_WORDS ? ['...'] : [])],
+        words: [...args.slice(0, MAX_ARGS).map(shortened), ...(args.length > MAX_ARGS ? ['...'] : [])],
         clientAddress,
         clientName: shortened(clientName),
       }));
     this.nextId = commandLogs.slow.nextId;
-    return JSON.stringify({ runId, resets: commandLogs.slow.resets, entries } satisfies SlowLogNews);
+    return JSON.stringify({ runId, resets: commandLogs.slow.resets, entries } satisfies SlowLogUpdate);
   }
 }
 
-function shortened(word: string): string {
-  return word.length > LONGEST_WORD_BYTES ? `${word.slice(0, LONGEST_WORD_BYTES)}...` : word;
+function shortened(arg: string): string {
+  return arg.length > MAX_ARG_BYTES ? `${arg.slice(0, MAX_ARG_BYTES)}...` : arg;
 }

@@ -3,11 +3,11 @@
  * rules apply.
  */
 import * as v from 'valibot';
-import { count } from '../../base/platform/json-shapes.js';
+import { count } from '../../base/platform/json-schemas.js';
 import type { Cluster } from '../../cluster/cluster.js';
 import type { Server } from '../../engine/server/server.js';
-import { CANDIDATE_MS, SILENCE_MS } from '../../failover/durable/times.js';
-import { saveRole } from '../../replication/group/saved-role.js';
+import { CANDIDATE_TIMEOUT_MS, REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
+import { saveRole } from '../../replication/group/save-role.js';
 import type { Replication } from '../../replication/replication.js';
 
 export const takeoverShape = v.object({
@@ -34,7 +34,7 @@ export function takeOver(
   cluster: Cluster | null,
   takeover: Takeover,
 ): void {
-  const waitMs = CANDIDATE_MS - replication.group.promisedOtherForMs;
+  const waitMs = CANDIDATE_TIMEOUT_MS - replication.group.promisedOtherForMs;
   if (waitMs <= 0) return campaign(server, replication, cluster, takeover);
   // A timer may fire up to a millisecond early.
   server.platform.timers.after(waitMs + 1, () => {
@@ -50,15 +50,15 @@ function campaign(
   { term, isMasterAlive }: Takeover,
 ): void {
   const { group } = replication;
-  const isElecting = group.machine.isCampaigning || group.promisedOtherForMs < CANDIDATE_MS;
+  const isElecting = group.machine.isCampaigning || group.promisedOtherForMs < CANDIDATE_TIMEOUT_MS;
   if (server.role === 'master' || group.record?.term.number !== term || isElecting) return;
   const pingSentMs = cluster?.view.myself.master?.pingSentMs || server.steadyNowMs;
   const silentMs =
-    cluster === null || cluster.view.electsInShard
+    cluster === null || cluster.view.usesShardElections
       ? group.silence.masterSilentMs
       : server.steadyNowMs - pingSentMs;
   const isOccupied = server.shutdown.isInProgress || server.suspension.isActive;
-  if (isOccupied || (!isMasterAlive && silentMs > SILENCE_MS)) return;
+  if (isOccupied || (!isMasterAlive && silentMs > REPLICA_SILENCE_MS)) return;
   server.log.warning(
     'A majority of the members have unreliable links to the master. This server is starting a failover.',
   );

@@ -50,14 +50,14 @@ Examples:
 `;
 }
 
-export interface LogoFacts {
+export interface LogoInfo {
   readonly runningMode: 'standalone' | 'sentinel' | 'cluster';
   readonly port: number;
   readonly pid: number;
 }
 
 /** The logo, a watchtower. Tools wait for the line with ` PID: `. */
-export function logoLines({ runningMode, port, pid }: LogoFacts): string[] {
+export function logoLines({ runningMode, port, pid }: LogoInfo): string[] {
   return [
     '    |>',
     `   _|_       Vedette ${VEDETTE_VERSION} (Redis ${REDIS_VERSION} compatible)`,

@@ -5,7 +5,7 @@
  * Pure functions. launch.ts carries out the request.
  */
 
-import { bytesFromText, isWord, quoteBytes, splitWords } from '../../base/resp/ascii.js';
+import { bytesFromText, isWord, quoteBytes, splitArgs } from '../../base/resp/ascii.js';
 
 /** The request of a command line. */
 export type LaunchRequest =
@@ -87,7 +87,7 @@ function readOptions(
     } else {
       if (options !== '') options += '\n';
       options += `${arg.slice(2)} `;
-      expectsValue = splitWords(arg)?.length === 1;
+      expectsValue = splitArgs(arg)?.length === 1;
       const alone = Object.keys(VALUE_IF_ALONE).find((name) => isWord(arg, name));
       if (expectsValue && alone !== undefined && (isLast || args[index + 1]?.startsWith('--') === true)) {
         options += VALUE_IF_ALONE[alone] ?? '';

@@ -3,21 +3,21 @@
  * cluster.
  */
 
-import { hasAdministeringMember, ServedServer } from '../administration/served-server.js';
+import { hasAdministeringMember, ManagedServer } from '../administration/managed-server.js';
 import { ConfigFileError, type ConfigLine } from '../../base/config/errors.js';
 import { registerConfigDebugging } from '../../engine/commands/config.js';
 import { dataCommands } from '../../engine/commands/index.js';
 import { addServerSections } from '../../engine/commands/info/index.js';
 import { serverCommands } from '../../engine/commands/server-commands.js';
 import { Cluster } from '../../cluster/cluster.js';
-import { openNodes } from '../../cluster/nodes-file/opening.js';
+import { openNodesFile } from '../../cluster/nodes-file/open-nodes-file.js';
 import { registerClusterCommands, registerCommandsWithoutCluster } from '../../cluster/register-commands.js';
 import type { ClusterView } from '../../cluster/view/cluster-view.js';
 import { replicationPortOf } from '../../cluster/view/ports.js';
 import { Migration } from '../../engine/key-transfer/migration.js';
 import type { SnapshotFacts } from '../../engine/persistence/loading/keyspace-loader.js';
 import { Persistence } from '../../engine/persistence/persistence.js';
-import { learnAddress } from '../../base/platform/host-names.js';
+import { prefetchAddress } from '../../base/platform/dns-cache.js';
 import { Replication } from '../../replication/replication.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { Scripting } from '../../engine/scripting/scripting.js';
@@ -25,11 +25,11 @@ import { isAbsentCommand } from '../../engine/server/acl/absent-commands.js';
 import { Server } from '../../engine/server/server.js';
 import { MigrationTarget } from '../migration/migration-target.js';
 import { Sessions } from '../sessions/sessions.js';
-import { removeLeftoversAtStart } from './leftovers.js';
+import { removeTemporaryFilesAtStart } from './temporary-files.js';
 import { reportLoadFailure } from './member-files.js';
-import { READY, type ServiceParts, type Service } from './service.js';
-import { checkFailedSyncs } from '../../replication/group/failed-sync-claim.js';
-import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-log.js';
+import { READY, type ServiceDependencies, type Service } from './service.js';
+import { checkFailedSyncs } from '../../replication/group/failed-fsync-check.js';
+import { checkLogLength, giveUpClaim } from '../../replication/group/truncated-aof-check.js';
 
 export interface DataService extends Service {
   /** The cluster node; null outside cluster mode. */
@@ -40,10 +40,10 @@ export interface DataService extends Service {
 }
 
 /** @throws {ClusterStartError} if the server is to be a cluster node and cannot start as one */
-export function composeDataServer(parts: ServiceParts): DataService {
-  const { platform, config, log, lines, onRoleChange } = parts;
+export function composeDataServer(dependencies: ServiceDependencies): DataService {
+  const { platform, config, log, lines, onRoleChange } = dependencies;
   const runningMode = config.values['cluster-enabled'] ? 'cluster' : 'standalone';
-  const nodes = runningMode === 'cluster' ? openNodes(platform, config, log) : null;
+  const nodes = runningMode === 'cluster' ? openNodesFile(platform, config, log) : null;
   // The role in the cluster decides how the dataset is loaded, so it is set first.
   if (nodes !== null) config.assign('replicaof', masterAddress(nodes.view));
   const server = new Server({ platform, config, log, mode: runningMode });
@@ -61,21 +61,21 @@ export function composeDataServer(parts: ServiceParts): DataService {
       migration.roleChanged();
       sessions.roleChanged();
       cluster?.roleChanged();
-      served?.roleChanged();
+      managed?.roleChanged();
       onRoleChange(role);
     },
   });
   const sessions = new Sessions(server, replication, persistence);
   const migrationTarget = new MigrationTarget(server, replication, persistence);
-  const served = hasAdministeringMember(lines.users)
-    ? new ServedServer(server, replication, () => cluster)
+  const managed = hasAdministeringMember(lines.users)
+    ? new ManagedServer(server, replication, () => cluster)
     : null;
   cluster = nodes === null ? null : new Cluster({ server, replication, persistence, nodes });
   if (cluster === null) registerCommandsWithoutCluster(server);
   else registerClusterCommands(server, cluster.actions);
-  if (served !== null) {
-    served.view.cluster = cluster;
-    server.clients.ownTraffic.hide();
+  if (managed !== null) {
+    managed.view.cluster = cluster;
+    server.clients.internalTraffic.hide();
   }
   server.acl.loadAtStart(lines.users);
   renameCommands(server, lines.renamedCommands);
@@ -94,11 +94,11 @@ export function composeDataServer(parts: ServiceParts): DataService {
       persistence.locks.releaseAll();
     },
     start(done) {
-      removeLeftoversAtStart(server, persistence.temporaryPrefixes);
-      served?.start(lines);
+      removeTemporaryFilesAtStart(server, persistence.temporaryPrefixes);
+      managed?.start(lines);
       server.start();
       const onLoaded = (problem: string | null, facts: SnapshotFacts | null): void => {
-        migrationTarget.takeLoaded();
+        migrationTarget.adoptLoadedRecord();
         if (problem === null) replication.start(facts);
         else reportLoadFailure(config, platform.disk, problem);
         if (problem === null && cluster !== null) cluster.start(done);
@@ -141,7 +141,7 @@ function learnAddressesOfGroup({ cronTasks, platform }: Server, { group }: Repli
   cronTasks.push(() => {
     if (group.record === learned) return;
     learned = group.record;
-    for (const { host } of learned?.members ?? []) learnAddress(platform.network, host);
+    for (const { host } of learned?.members ?? []) prefetchAddress(platform.network, host);
   });
 }
 
@@ -158,7 +158,7 @@ function warmUpConfigRewrite(server: Server): void {
 /** Applies the `rename-command` lines. Called after all components have registered their commands. */
 export function renameCommands(server: Server, lines: readonly ConfigLine[]): void {
   for (const line of lines) {
-    const [, name = '', newName = ''] = line.words;
+    const [, name = '', newName = ''] = line.args;
     if (server.commands.find(name) === undefined) {
       if (isAbsentCommand(toLowerAscii(name))) continue;
       throw new ConfigFileError('No such command in rename-command', line);

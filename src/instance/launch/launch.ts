@@ -6,7 +6,7 @@
  * The process then exits with status 1.
  */
 
-import { shownPort } from '../../base/config/client-port.js';
+import { displayPort } from '../../base/config/client-port.js';
 import { loadConfig } from '../../base/config/config-file.js';
 import type { OtherLines } from '../../base/config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable } from '../../base/config/errors.js';
@@ -19,7 +19,7 @@ import type { HostProcess } from '../../base/platform/host-process.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
-import { ClusterStartError } from '../../cluster/nodes-file/opening.js';
+import { ClusterStartError } from '../../cluster/nodes-file/open-nodes-file.js';
 import { AclStartError } from '../../engine/server/acl/acl.js';
 import { logoLines, usage, versionLine } from './banner.js';
 import { reportFatalSignals, reportUnexpectedErrors } from './bug-report.js';
@@ -33,7 +33,7 @@ import { keepTitle } from './process-title.js';
 import { READY, type Compose, type Service } from './service.js';
 import { shutDownOnSignals } from './signals.js';
 import { startService, type StartListener } from './start-service.js';
-import { Supervision } from './supervision.js';
+import { SystemdSupervision } from './systemd-supervision.js';
 import { testConfig } from './test-config.js';
 
 /** The functions that compose the two kinds of servers. Their code is only loaded when it is needed. */
@@ -78,7 +78,7 @@ class Launch {
   private standardInput: Buffer | null = null;
   private log: ServerLog;
   private pidFile: PidFile | null = null;
-  private supervision: Supervision | null = null;
+  private supervision: SystemdSupervision | null = null;
 
   constructor(
     private readonly platform: Platform,
@@ -100,18 +100,18 @@ class Launch {
     // A supervisor watches the process that it has started, so that process must not go to the background.
     const isSupervised = supervisorOf(config, platform.processes) !== null;
     if (config.values.daemonize && host.daemonStarter === null && !isSupervised) {
-      this.goToBackground();
+      this.daemonize();
       return;
     }
     this.log = this.createLog();
-    if (!this.lockMembersFolder()) return;
+    if (!this.lockMemberDirectory()) return;
     config.follow(['loglevel', 'log-format', 'log-timestamp-format'], (values) => {
       this.log.level = values.loglevel;
       this.log.setFormat(values['log-format'], values['log-timestamp-format']);
     });
     reportUnexpectedErrors(host, this.log, platform.processes);
     this.logStart(lines);
-    this.supervision = Supervision.begin(config, platform.processes, this.log);
+    this.supervision = SystemdSupervision.begin(config, platform.processes, this.log);
     const composer = request.mode === 'sentinel' ? this.composers.sentinel : this.composers.server;
     void composer().then((compose) => this.run(compose, lines));
   }
@@ -153,11 +153,12 @@ class Launch {
   /**
    * Locks the directory if it belongs to a member of `vedette serve`, because a manually started server must not share it with that member.
    */
-  private lockMembersFolder(): boolean {
+  private lockMemberDirectory(): boolean {
     const { disk } = this.platform;
     const path = disk.absolutePath(LOCK_FILE);
-    const isByHand = this.request.mode === 'server' && memberDirectoryOf(this.config, disk) === null;
-    if (!isByHand || disk.statusSync(path) === null || this.host.lockFolder?.(path) !== 'taken') return true;
+    const isStartedManually = this.request.mode === 'server' && memberDirectoryOf(this.config, disk) === null;
+    if (!isStartedManually || disk.statusSync(path) === null || this.host.lockDirectory?.(path) !== 'taken')
+      return true;
     this.fail(
       `${disk.absolutePath('.')} is the data directory of a running member of vedette serve. Stop it, or give another dir.`,
     );
@@ -165,7 +166,7 @@ class Launch {
   }
 
   /** Starts this program again as a daemon. This process exits when the daemon is running or has failed. */
-  private goToBackground(): void {
+  private daemonize(): void {
     const { host, platform } = this;
     host.startInBackground(this.startDirectory, this.standardInput, (outcome) => {
       if (outcome.kind === 'failed') platform.logs.standardError().write(bytesFromText(outcome.report));
@@ -259,12 +260,12 @@ class Launch {
 
   private showLogo(runningMode: Service['runningMode']): void {
     const { values } = this.config;
-    const showsItself = values.logfile === '' && this.host.outputIsTerminal;
-    if (!showsItself && !values['always-show-logo']) {
-      this.log.notice(`Running mode=${runningMode}, port=${shownPort(values)}.`);
+    const isInteractive = values.logfile === '' && this.host.outputIsTerminal;
+    if (!isInteractive && !values['always-show-logo']) {
+      this.log.notice(`Running mode=${runningMode}, port=${displayPort(values)}.`);
       return;
     }
     const { pid } = this.platform.processes;
-    for (const line of logoLines({ runningMode, port: shownPort(values), pid })) this.log.notice(line);
+    for (const line of logoLines({ runningMode, port: displayPort(values), pid })) this.log.notice(line);
   }
 }

@@ -32,7 +32,7 @@ const UNSUPPORTED_FAMILY: ReadonlySet<string> = new Set([
 /** The kind of a listener, as the log names it. */
 export type ListenerKind = 'tcp' | 'tls' | 'unix';
 
-interface Wanted {
+interface SocketSpec {
   readonly kind: ListenerKind;
   readonly address: Address;
   /** Identifies a socket: one that is open stays open as long as a socket with the same key is wanted. */
@@ -41,8 +41,8 @@ interface Wanted {
   readonly optional: boolean;
 }
 
-interface Open {
-  readonly wanted: Wanted;
+interface OpenSocket {
+  readonly wanted: SocketSpec;
   readonly listener: Listener;
 }
 
@@ -57,7 +57,7 @@ export function mayBeSkipped(code: string, isOptional: boolean): boolean {
   return UNSUPPORTED_FAMILY.has(code) || (isOptional && code === 'EADDRNOTAVAIL');
 }
 
-export interface ListenersParts {
+export interface ListenersDependencies {
   readonly network: Pick<Network, 'listen'>;
   readonly config: ServerConfig;
   readonly log: Logger;
@@ -69,9 +69,9 @@ export interface ListenersParts {
 }
 
 export class Listeners {
-  private open: Open[] = [];
+  private open: OpenSocket[] = [];
 
-  constructor(private readonly parts: ListenersParts) {}
+  constructor(private readonly dependencies: ListenersDependencies) {}
 
   /** The kinds of the open listeners, each once. */
   get kinds(): ListenerKind[] {
@@ -90,14 +90,14 @@ export class Listeners {
           : 'Failed to bind to specified addresses.';
       this.applyConfiguration((failed) => applied(failed === null ? null : problem));
     };
-    const { config } = this.parts;
-    config.applyWith(['port', 'tls-port', 'bind'], follow, { takesTime: true });
+    const { config } = this.dependencies;
+    config.applyWith(['port', 'tls-port', 'bind'], follow, { isAsync: true });
     this.applyConfiguration((failed) => {
       if (failed !== null) {
         this.close();
         const { kind, address } = failed;
-        const place = 'port' in address ? `port ${address.port} (${kind})` : 'the Unix socket';
-        done(`Failed listening on ${place}, aborting.`);
+        const endpoint = 'port' in address ? `port ${address.port} (${kind})` : 'the Unix socket';
+        done(`Failed listening on ${endpoint}, aborting.`);
       } else {
         done(this.open.length === 0 ? 'Configured to not listen anywhere, exiting.' : null);
       }
@@ -110,9 +110,9 @@ export class Listeners {
     this.open = [];
   }
 
-  private wanted(): Wanted[] {
-    const { port, 'tls-port': tlsPort, bind, unixsocket } = this.parts.config.values;
-    const all: Wanted[] = [];
+  private wanted(): SocketSpec[] {
+    const { port, 'tls-port': tlsPort, bind, unixsocket } = this.dependencies.config.values;
+    const all: SocketSpec[] = [];
     for (const [kind, wantedPort] of [['tcp', port] as const, ['tls', tlsPort] as const]) {
       if (wantedPort === 0) continue;
       for (const entry of bind) {
@@ -130,7 +130,7 @@ export class Listeners {
   }
 
   /** Opens the missing sockets and closes the unwanted ones. Stops at the first socket that cannot be opened. */
-  private applyConfiguration(done: (failed: Wanted | null) => void): void {
+  private applyConfiguration(done: (failed: SocketSpec | null) => void): void {
     const wanted = this.wanted();
     const keys = new Set(wanted.map(({ key }) => key));
     const stale = this.open.filter((each) => !keys.has(each.wanted.key));
@@ -155,12 +155,12 @@ export class Listeners {
   }
 
   private isPortKept(port: number): boolean {
-    const { values } = this.parts.config;
+    const { values } = this.dependencies.config;
     return port === values.port || port === values['tls-port'];
   }
 
-  private openOne(wanted: Wanted, done: (opened: boolean) => void): void {
-    const { network, log, onConnection } = this.parts;
+  private openOne(wanted: SocketSpec, done: (opened: boolean) => void): void {
+    const { network, log, onConnection } = this.dependencies;
     network.listen(wanted.address, this.optionsFor(wanted), onConnection, (error, listener) => {
       if (listener !== null) {
         this.open.push({ wanted, listener });
@@ -169,26 +169,26 @@ export class Listeners {
       }
       const code = error?.code ?? '';
       const { address } = wanted;
-      const place = 'path' in address ? address.path : `${address.host}:${address.port}`;
+      const endpoint = 'path' in address ? address.path : `${address.host}:${address.port}`;
       const reason = systemErrorText(error);
-      log.warning(bytesFromText(`Warning: Could not create server listening socket ${place}: ${reason}`));
+      log.warning(bytesFromText(`Warning: Could not create server listening socket ${endpoint}: ${reason}`));
       done(mayBeSkipped(code, wanted.optional));
     });
   }
 
-  private optionsFor({ kind, address }: Wanted): ListenOptions {
-    const { config, log, tlsSettings: settings, admitsHandshake: admits } = this.parts;
+  private optionsFor({ kind, address }: SocketSpec): ListenOptions {
+    const { config, log, tlsSettings: settings, admitsHandshake: admits } = this.dependencies;
     const { 'tcp-backlog': backlog, unixsocketperm: mode } = config.values;
     if (kind === 'unix') return mode === 0 ? { backlog } : { backlog, mode };
     if (kind === 'tcp' || 'path' in address) return { backlog };
     const onFailure: TlsListenOptions['onFailure'] = (error, peer) => {
-      const places = `addr=${peer.host}:${peer.port} laddr=${address.host}:${address.port}`;
-      log.warning(bytesFromText(`Error accepting a client connection: ${error.message} (${places})`));
+      const endpoints = `addr=${peer.host}:${peer.port} laddr=${address.host}:${address.port}`;
+      log.warning(bytesFromText(`Error accepting a client connection: ${error.message} (${endpoints})`));
     };
     return { backlog, tls: { settings, admits, onFailure } };
   }
 
-  private closeAll(unwanted: readonly Open[]): void {
+  private closeAll(unwanted: readonly OpenSocket[]): void {
     for (const { listener } of this.open.filter((each) => unwanted.includes(each))) listener.close();
     this.open = this.open.filter((each) => !unwanted.includes(each));
   }

@@ -15,7 +15,7 @@ import { composeSentinelServer } from './sentinel-server.js';
 
 const composeOnlyServer: typeof composeDataServer = (parts) => {
   const service = composeDataServer(parts);
-  service.server.compaction.ownProcess();
+  service.server.compaction.manageProcessMemory();
   return service;
 };
 

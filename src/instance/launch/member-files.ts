@@ -7,7 +7,7 @@ import type { ServerConfig } from '../../base/config/server-config.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { AddressBook, Disk } from '../../base/platform/platform.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
-import { sharedDirectoryOf, STATE_FILE } from '../administration/member-directory.js';
+import { sharedDirectoryOf, STATE_FILE } from '../administration/member-paths.js';
 
 export const MEMBER_DIRECTORY = 'member';
 export const LOCK_FILE = 'member.lock';

@@ -11,8 +11,8 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { Role } from './service.js';
 
 const FILE = '/proc/self/oom_score_adj';
-const LOWEST = -1000;
-const HIGHEST = 1000;
+const MIN_SCORE = -1000;
+const MAX_SCORE = 1000;
 
 export class OomScore {
   private role: Role = 'master';
@@ -55,6 +55,6 @@ export class OomScore {
     const [master = 0, replica = 0] = this.config.values['oom-score-adj-values'];
     const value = this.role === 'master' ? master : replica;
     const score = mode === 'yes' ? scoreBefore + value : value;
-    return Math.min(Math.max(score, LOWEST), HIGHEST);
+    return Math.min(Math.max(score, MIN_SCORE), MAX_SCORE);
   }
 }

@@ -8,14 +8,14 @@ import type { Logger } from '../../base/log/logger.js';
 import type { Disk } from '../../base/platform/platform.js';
 
 /** Redis reserves this number of file descriptors. It is the minimum reserve here too. */
-const LEAST_RESERVED_DESCRIPTORS = 32;
+const MIN_RESERVED_DESCRIPTORS = 32;
 /**
  * No client gets one of the last file descriptors. They are for what may be open simultaneously: a snapshot, an AOF rewrite and a
  * configuration rewrite with their directories, the AOF's files, the transfer from a master, and the pipes of a child process.
  */
 const SPARE_DESCRIPTORS = 20;
 /** The descriptors that are always open besides the listeners: the AOF, the link to a master, and Node's own for signals and errors. */
-const LASTING_DESCRIPTORS = 6;
+const PERMANENT_DESCRIPTORS = 6;
 
 type ProcessFiles = Pick<Disk, 'readFileSync' | 'listDirectorySync'>;
 
@@ -42,10 +42,10 @@ function openDescriptors(disk: ProcessFiles): number | null {
 /** The descriptors that the server needs besides those of its clients. Called before it listens. */
 function reservedDescriptors({ values }: ServerConfig, disk: ProcessFiles): number {
   const open = openDescriptors(disk);
-  if (open === null) return LEAST_RESERVED_DESCRIPTORS;
+  if (open === null) return MIN_RESERVED_DESCRIPTORS;
   const ports = [values.port > 0, values['tls-port'] > 0, values['cluster-enabled']].filter(Boolean).length;
   const listeners = ports * values.bind.length + (values.unixsocket === '' ? 0 : 1);
-  return Math.max(LEAST_RESERVED_DESCRIPTORS, open + listeners + LASTING_DESCRIPTORS + SPARE_DESCRIPTORS);
+  return Math.max(MIN_RESERVED_DESCRIPTORS, open + listeners + PERMANENT_DESCRIPTORS + SPARE_DESCRIPTORS);
 }
 
 /** The lowest descriptor that no client may have. It keeps the spare ones free when links to other servers take more than the reserve. */

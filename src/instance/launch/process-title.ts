@@ -1,6 +1,6 @@
 /** Sets the title that `ps` shows for this process, from `proc-title-template`. */
 
-import { shownPort } from '../../base/config/client-port.js';
+import { displayPort } from '../../base/config/client-port.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
 import { expandTitleTemplate } from '../../base/config/title-template.js';
 import type { HostProcess } from '../../base/platform/host-process.js';
@@ -28,9 +28,9 @@ function titleOf(
       case 'title':
         return programName;
       case 'listen-addr':
-        return shownPort(values) === 0
+        return displayPort(values) === 0
           ? `unixsocket:${values.unixsocket}`
-          : `${values.bind[0] ?? '*'}:${shownPort(values)}`;
+          : `${values.bind[0] ?? '*'}:${displayPort(values)}`;
       case 'server-mode':
         return runningMode === 'standalone' ? '' : `[${runningMode}]`;
       case 'config-file':

@@ -8,14 +8,14 @@ import { addProcessSections, infoCommand } from '../../engine/commands/info/inde
 import { pubsubCommands } from '../../engine/commands/pubsub.js';
 import { shutdownCommand } from '../../engine/commands/server-control.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
-import { Server, type ServerParts } from '../../engine/server/server.js';
+import { Server, type ServerDependencies } from '../../engine/server/server.js';
 import { createSentinel } from '../../sentinel/create-sentinel.js';
 import type { Sentinel } from '../../sentinel/sentinel.js';
 import { renameCommands } from './data-server.js';
-import { removeLeftoversAtStart } from './leftovers.js';
-import { READY, type ServiceParts, type Service } from './service.js';
+import { removeTemporaryFilesAtStart } from './temporary-files.js';
+import { READY, type ServiceDependencies, type Service } from './service.js';
 
-const SUBSCRIBING = ['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'];
+const SUBSCRIBE_COMMANDS = ['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'];
 
 /** The commands that sentinels share with data servers. SENTINEL, PUBLISH and ROLE are the sentinel's own. */
 const sharedCommands: readonly CommandSpec[] = [
@@ -27,11 +27,11 @@ const sharedCommands: readonly CommandSpec[] = [
   infoCommand,
   pingCommand,
   shutdownCommand,
-  ...pubsubCommands.filter(({ name }) => SUBSCRIBING.includes(name)),
+  ...pubsubCommands.filter(({ name }) => SUBSCRIBE_COMMANDS.includes(name)),
 ];
 
 /** A server with the connections, users and subscriptions of a sentinel, which monitors nothing. */
-export function createSentinelCore({ platform, config, log }: Omit<ServerParts, 'mode'>): Server {
+export function createSentinelCore({ platform, config, log }: Omit<ServerDependencies, 'mode'>): Server {
   const server = new Server({ platform, config, log, mode: 'sentinel' });
   server.commands.register(sharedCommands);
   addProcessSections(server);
@@ -42,7 +42,12 @@ export interface SentinelService extends Service {
   readonly sentinel: Sentinel;
 }
 
-export function composeSentinelServer({ platform, config, log, lines }: ServiceParts): SentinelService {
+export function composeSentinelServer({
+  platform,
+  config,
+  log,
+  lines,
+}: ServiceDependencies): SentinelService {
   const server = createSentinelCore({ platform, config, log });
   const sentinel = createSentinel({ server, lines: lines.sentinel, annotations: lines.annotations });
   server.acl.loadAtStart(lines.users);
@@ -53,7 +58,7 @@ export function composeSentinelServer({ platform, config, log, lines }: ServiceP
     runningMode: 'sentinel',
     status: () => READY,
     start(done) {
-      removeLeftoversAtStart(server, []);
+      removeTemporaryFilesAtStart(server, []);
       server.start();
       sentinel.start();
       done(null);

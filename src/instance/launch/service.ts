@@ -13,7 +13,7 @@ export const READY = 'Ready to accept connections';
 export type Role = 'master' | 'replica';
 
 /** The dependencies from which a server is composed. */
-export interface ServiceParts {
+export interface ServiceDependencies {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: ServerLog;
@@ -44,4 +44,4 @@ export interface Service {
  * Composes a server.
  * @throws {ConfigFileError} for a line that one of the components refuses
  */
-export type Compose = (ingredients: ServiceParts) => Service;
+export type Compose = (dependencies: ServiceDependencies) => Service;

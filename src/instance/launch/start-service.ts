@@ -2,10 +2,10 @@
  * Composes a server, starts it and shuts it down. Real processes (launch.ts) and those of the simulator start with this function, so that
  * both have the same sequence: compose, listen, load.
  */
-import { withoutUserData } from '../../base/log/user-data.js';
+import { withoutUserData } from '../../base/log/user-data-redaction.js';
 import { Listeners, type ListenerKind } from './listeners.js';
 import { addressBookOf, memberDirectoryOf } from './member-files.js';
-import type { Role, Service, ServiceParts } from './service.js';
+import type { Role, Service, ServiceDependencies } from './service.js';
 
 /** Callbacks for the steps of a server's start, implemented by the process that hosts it. */
 export interface StartListener<Composed extends Service> {
@@ -25,11 +25,11 @@ export interface StartListener<Composed extends Service> {
 
 /** @throws the errors of the composer, for a configuration that one of the components refuses */
 export function startService<Composed extends Service>(
-  compose: (parts: ServiceParts) => Composed,
-  parts: Omit<ServiceParts, 'onRoleChange'>,
+  compose: (dependencies: ServiceDependencies) => Composed,
+  dependencies: Omit<ServiceDependencies, 'onRoleChange'>,
   listener: StartListener<Composed>,
 ): void {
-  const { platform, config, log } = parts;
+  const { platform, config, log } = dependencies;
   const onRoleChange = (role: Role): void => {
     log.role = role === 'master' ? 'M' : 'S';
     listener.onRoleChange?.(role);
@@ -40,7 +40,7 @@ export function startService<Composed extends Service>(
   );
   if (config.filePath !== null && memberDirectoryOf(config, platform.disk) !== null)
     platform.network.useAddressBook?.(addressBookOf(platform.disk, config.filePath));
-  const service = compose({ ...parts, onRoleChange });
+  const service = compose({ ...dependencies, onRoleChange });
   const { clients, shutdown, tls } = service.server;
   const listeners = new Listeners({
     network: platform.network,

@@ -7,7 +7,7 @@
 import { loadConfig, type LoadedLines } from '../../base/config/config-file.js';
 import { ConfigFileError, ConfigFileUnreadable, type ConfigLine } from '../../base/config/errors.js';
 import { ServerConfig } from '../../base/config/server-config.js';
-import { ClusterStartError } from '../../cluster/nodes-file/opening.js';
+import { ClusterStartError } from '../../cluster/nodes-file/open-nodes-file.js';
 import { createLogger } from '../../base/log/logger.js';
 import { pushAll } from '../../base/platform/arrays.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
@@ -17,7 +17,7 @@ import { AclStartError } from '../../engine/server/acl/acl.js';
 import { findFiles, readFilesSync } from '../../engine/server/tls/files.js';
 import { configuredFiles, settingsFrom, TlsConfigurationError } from '../../engine/server/tls/settings.js';
 import type { StartRequest } from './command-line.js';
-import { findBindMistakes, portMistakes, type Mistake } from './listening-mistakes.js';
+import { findBindProblems, portProblems, type ConfigProblem } from './listener-checks.js';
 import type { Compose } from './service.js';
 
 /** @param done called with the exit status */
@@ -31,63 +31,63 @@ export function testConfig(
   const platform = { ...machine, disk: withoutWrites(machine.disk) };
   const config = new ServerConfig(platform.processes, request.mode);
   const path = request.path === null ? null : platform.disk.absolutePath(request.path);
-  const mistakes: ConfigFileError[] = [];
+  const configErrors: ConfigFileError[] = [];
   let warnings: readonly string[] = [];
-  let places: LoadedLines['places'] = new Map();
-  const add = ([directive, reason]: Mistake): number =>
-    mistakes.push(new ConfigFileError(reason, places.get(directive) ?? null));
+  let places: LoadedLines['locations'] = new Map();
+  const add = ([directive, reason]: ConfigProblem): number =>
+    configErrors.push(new ConfigFileError(reason, places.get(directive) ?? null));
   try {
     const sources = { path, standardInput: input, options: request.options };
-    const lines = loadConfig(config, platform.disk, sources, (mistake) => mistakes.push(mistake));
+    const lines = loadConfig(config, platform.disk, sources, (configError) => configErrors.push(configError));
     if (request.mode === 'sentinel' && (path === null || !machine.disk.isWritableSync(path))) {
-      mistakes.push(
+      configErrors.push(
         new ConfigFileError('A sentinel needs a file that it can write, to keep its state', null),
       );
     }
-    places = lines.places;
-    [...portMistakes(platform, config), ...dataMistakes(platform, config)].forEach(add);
-    pushAll(mistakes, [
-      ...fileMistakes(platform, config, lines),
-      ...partMistakes(platform, config, lines, compose),
+    places = lines.locations;
+    [...portProblems(platform, config), ...dataFileProblems(platform, config)].forEach(add);
+    pushAll(configErrors, [
+      ...fileProblems(platform, config, lines),
+      ...componentProblems(platform, config, lines, compose),
     ]);
     warnings = [...lines.warnings, ...config.ineffectiveDirectives()];
   } catch (error) {
-    if (error instanceof ConfigFileError) mistakes.push(error);
+    if (error instanceof ConfigFileError) configErrors.push(error);
     else if (error instanceof ConfigFileUnreadable)
-      mistakes.push(new ConfigFileError(bytesFromText(error.message), null));
+      configErrors.push(new ConfigFileError(bytesFromText(error.message), null));
     else throw error;
   }
-  findBindMistakes(machine, config, (found) => {
+  findBindProblems(machine, config, (found) => {
     found.forEach(add);
-    report(machine, bytesFromText(request.path ?? 'configuration'), mistakes, warnings);
-    done(mistakes.length === 0 ? 0 : 1);
+    report(machine, bytesFromText(request.path ?? 'configuration'), configErrors, warnings);
+    done(configErrors.length === 0 ? 0 : 1);
   });
 }
 
 function report(
   machine: Platform,
   name: string,
-  mistakes: ConfigFileError[],
+  configErrors: ConfigFileError[],
   warnings: readonly string[],
 ): void {
   const fileOf = ({ line }: ConfigFileError): string =>
     line?.includedFrom ? bytesFromText(line.includedFrom) : '';
-  mistakes.sort(
+  configErrors.sort(
     (a, b) => fileOf(a).localeCompare(fileOf(b)) || (a.line?.lineNumber ?? 0) - (b.line?.lineNumber ?? 0),
   );
   const errors = machine.logs.standardError();
   for (const warning of warnings) errors.write(`${warning}\n`);
-  for (const mistake of mistakes) {
-    const { line, reason } = mistake;
-    const place = line === null ? name : `${fileOf(mistake) || name}:${line.lineNumber}`;
-    errors.write(`${place}: ${reason}\n${line === null ? '' : `    ${line.text}\n`}`);
+  for (const configError of configErrors) {
+    const { line, reason } = configError;
+    const location = line === null ? name : `${fileOf(configError) || name}:${line.lineNumber}`;
+    errors.write(`${location}: ${reason}\n${line === null ? '' : `    ${line.text}\n`}`);
   }
-  if (mistakes.length === 0) machine.logs.standardOutput().write(`${name}: OK\n`);
-  else errors.write(`${mistakes.length} ${mistakes.length === 1 ? 'mistake' : 'mistakes'}\n`);
+  if (configErrors.length === 0) machine.logs.standardOutput().write(`${name}: OK\n`);
+  else errors.write(`${configErrors.length} ${configErrors.length === 1 ? 'mistake' : 'mistakes'}\n`);
 }
 
 /** Checks the paths of the data files that a start opens. `vedette-check-rdb` and `vedette-check-aof` check their content. */
-function* dataMistakes({ disk }: Platform, { values, mode }: ServerConfig): Iterable<Mistake> {
+function* dataFileProblems({ disk }: Platform, { values, mode }: ServerConfig): Iterable<ConfigProblem> {
   if (mode === 'sentinel') return;
   const statusOf = (name: string) => (name === '' ? null : disk.statusSync(textFromBytes(name)));
   const nodesFile = disk.absolutePath(textFromBytes(values['cluster-config-file']));
@@ -109,30 +109,30 @@ function* dataMistakes({ disk }: Platform, { values, mode }: ServerConfig): Iter
 /** Wraps a disk so that a write fails if the real one would, and otherwise does nothing. */
 function withoutWrites(disk: Disk): Disk {
   const tryWrite = (path: string): void => {
-    const folder = disk.absolutePath(`${path}/..`);
-    if (disk.statusSync(folder)?.isDirectory !== true) throw new Error('No such file or directory');
+    const directory = disk.absolutePath(`${path}/..`);
+    if (disk.statusSync(directory)?.isDirectory !== true) throw new Error('No such file or directory');
     if (disk.statusSync(path)?.isDirectory === true) throw new Error('Is a directory');
-    if (!disk.isWritableSync(disk.statusSync(path) === null ? folder : path))
+    if (!disk.isWritableSync(disk.statusSync(path) === null ? directory : path))
       throw new Error('Permission denied');
   };
   return Object.assign(Object.create(disk) as Disk, { appendFileSync: tryWrite, replaceFileSync: tryWrite });
 }
 
-function* fileMistakes(
+function* fileProblems(
   { disk, tls }: Platform,
   { values }: ServerConfig,
-  { places }: LoadedLines,
+  { locations }: LoadedLines,
 ): Iterable<ConfigFileError> {
   const naming = (text: string): ConfigLine | null =>
-    [...places].find(
-      ([name, { words }]) => name.startsWith('tls-') && text.includes(`: ${textFromBytes(words[1])}`),
+    [...locations].find(
+      ([name, { args }]) => name.startsWith('tls-') && text.includes(`: ${textFromBytes(args[1])}`),
     )?.[1] ?? null;
   try {
     if (values['min-replicas-to-acknowledge'] > 0)
       new GroupFile(disk, textFromBytes(values['durable-group-file'])).read();
   } catch (error) {
     if (!(error instanceof GroupFileError)) throw error;
-    yield new ConfigFileError(bytesFromText(error.message), places.get('durable-group-file') ?? null);
+    yield new ConfigFileError(bytesFromText(error.message), locations.get('durable-group-file') ?? null);
   }
   if (values['tls-port'] === 0 && !values['tls-replication'] && !values['tls-cluster']) return;
   const files = findFiles(values, disk);
@@ -141,16 +141,16 @@ function* fileMistakes(
     .filter((file) => !Buffer.isBuffer(contents.get(file)))
     .map((file) => `Can't read the file: ${file}`);
   try {
-    if (problems.length === 0) settingsFrom(values, contents, files.authorityFiles, tls);
+    if (problems.length === 0) settingsFrom(values, contents, files.caFiles, tls);
   } catch (error) {
     if (!(error instanceof TlsConfigurationError)) throw error;
     problems.push(error.message);
   }
   for (const text of problems)
-    yield new ConfigFileError(bytesFromText(text), naming(text) ?? places.get('tls-port') ?? null);
+    yield new ConfigFileError(bytesFromText(text), naming(text) ?? locations.get('tls-port') ?? null);
 }
 
-function* partMistakes(
+function* componentProblems(
   platform: Platform,
   config: ServerConfig,
   all: LoadedLines,
@@ -184,10 +184,10 @@ function* partMistakes(
         const text = error.message
           .replace(/WARNING: ACL errors detected.*/, '')
           .replaceAll(`${file}:`, `\n  ${file}:`);
-        yield new ConfigFileError(bytesFromText(text), all.places.get('aclfile') ?? null);
+        yield new ConfigFileError(bytesFromText(text), all.locations.get('aclfile') ?? null);
         config.assign('aclfile', '');
       } else if (error instanceof ClusterStartError) {
-        const line = all.places.get('cluster-config-file') ?? all.places.get('cluster-enabled') ?? null;
+        const line = all.locations.get('cluster-config-file') ?? all.locations.get('cluster-enabled') ?? null;
         yield new ConfigFileError(bytesFromText(error.message), line);
         config.assign('cluster-enabled', false);
       } else throw error;

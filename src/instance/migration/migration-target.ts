@@ -15,22 +15,23 @@ import type { Server } from '../../engine/server/server.js';
 import { MIGRATION_RECORD_PREFIX, recordCommand } from '../../replication/stream-records.js';
 import type { Replication } from '../../replication/replication.js';
 import { writesKeys } from '../../replication/role-gates.js';
-import { applyBatch } from './batch.js';
+import { applyBatch } from './write-batch.js';
 import {
   cleared,
-  isVoidIn,
+  isInheritedRecord,
   MIGRATION_COMMAND,
   parseRecord,
   refusesClients,
   SLOT_MOVES,
   type MigrationRecord,
-} from './record.js';
+} from './migration-record.js';
 import { RestoreGate } from './restore-gate.js';
 import { Sweep, SWEEP_ACTIONS } from './retained-keys.js';
 
-const IMPORTING = 'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
-const ROLLED_BACK = 'MIGRATING This server accepts no writes, because its migration is rolled back.';
-const TOO_LARGE = 'ERR the batch is larger than 2 GB';
+const IMPORTING_ERROR =
+  'MIGRATING This server is the target of a migration, and accepts writes after its cutover.';
+const ROLLED_BACK_ERROR = 'MIGRATING This server accepts no writes, because its migration is rolled back.';
+const BATCH_TOO_LARGE_ERROR = 'ERR the batch is larger than 2 GB';
 const BATCH_INDEX = 4;
 const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
@@ -42,7 +43,7 @@ export class MigrationTarget implements Gate {
   /**
    * The sweep over the keys that is in progress, with the arguments of its command. Any other change of the record or the data aborts it.
    */
-  private sweeping: { readonly words: string; readonly sweep: Sweep } | null = null;
+  private sweeping: { readonly args: string; readonly sweep: Sweep } | null = null;
   /** The chunks that each client has sent so far of its next batch. */
   private readonly parts = new WeakMap<Client, { readonly chunks: Buffer[]; bytes: number }>();
 
@@ -75,12 +76,12 @@ export class MigrationTarget implements Gate {
     };
     replication.datasetListeners.push((event) => {
       this.sweeping = null;
-      this.takeLoaded();
+      this.adoptLoadedRecord();
       if (event === 'given-up') this.install({});
     });
     const hasRecord = (): boolean => Object.keys(this.record).length > 0;
-    snapshots.ownFields.set(MIGRATION_FIELD, () => (hasRecord() ? JSON.stringify(this.record) : ''));
-    snapshots.ownFields.set(KEEPS_EXPIRED_FIELD, () => (server.isMigrating ? '1' : ''));
+    snapshots.auxFields.set(MIGRATION_FIELD, () => (hasRecord() ? JSON.stringify(this.record) : ''));
+    snapshots.auxFields.set(KEEPS_EXPIRED_FIELD, () => (server.isMigrating ? '1' : ''));
     const { baseCommands } = snapshots;
     snapshots.baseCommands = () => [
       ...baseCommands(),
@@ -94,7 +95,7 @@ export class MigrationTarget implements Gate {
   }
 
   /** Adopts the migration record of the snapshot that was loaded last. */
-  takeLoaded(): void {
+  adoptLoadedRecord(): void {
     const { loadedFields } = this.server.keyspace;
     const json = loadedFields.get(MIGRATION_FIELD);
     loadedFields.delete(MIGRATION_FIELD);
@@ -102,18 +103,22 @@ export class MigrationTarget implements Gate {
   }
 
   private get refusalText(): string {
-    return this.record.phase === 'importing' ? IMPORTING : ROLLED_BACK;
+    return this.record.phase === 'importing' ? IMPORTING_ERROR : ROLLED_BACK_ERROR;
   }
 
   private get state(): MigrationRecord {
     const { restores } = this.record;
-    const record = this.isVoid ? (restores === undefined ? {} : { restores }) : this.record;
+    const record = this.isInherited ? (restores === undefined ? {} : { restores }) : this.record;
     return { keys: String(this.server.keyspace.size), ...record };
   }
 
-  private get isVoid(): boolean {
+  private get isInherited(): boolean {
     const { administration, config } = this.server;
-    return isVoidIn(this.record, administration?.datasetId ?? null, config.values['cluster-enabled']);
+    return isInheritedRecord(
+      this.record,
+      administration?.datasetId ?? null,
+      config.values['cluster-enabled'],
+    );
   }
 
   private commandSpec(): CommandSpec {
@@ -169,7 +174,7 @@ export class MigrationTarget implements Gate {
   private update(client: Client, request: Request): void {
     const { chunks = [], bytes = 0 } = this.parts.get(client) ?? {};
     this.parts.delete(client);
-    if (bytes > MAX_BATCH_BYTES) return client.reply.error(TOO_LARGE);
+    if (bytes > MAX_BATCH_BYTES) return client.reply.error(BATCH_TOO_LARGE_ERROR);
     if (request.count > BATCH_INDEX + 1) return client.reply.error('ERR syntax error');
     const changes = this.changesIn(client, request, { parts: String(chunks.length || '') });
     if (changes === null) return;
@@ -183,7 +188,7 @@ export class MigrationTarget implements Gate {
     const chunk = argumentOf(request, 2);
     this.parts.set(client, parts);
     parts.bytes += chunk.length;
-    if (parts.bytes > MAX_BATCH_BYTES) return client.reply.error(TOO_LARGE);
+    if (parts.bytes > MAX_BATCH_BYTES) return client.reply.error(BATCH_TOO_LARGE_ERROR);
     parts.chunks.push(Buffer.from(chunk));
     client.reply.ok();
   }
@@ -195,21 +200,23 @@ export class MigrationTarget implements Gate {
     if (changes === null) return;
     const { retained, phase } = this.record;
     if (retained === undefined || phase !== 'importing') return client.reply.error('ERR no copy is retained');
-    const words = request.texts().join();
+    const args = request.texts().join();
     const sweep =
-      this.sweeping?.words === words
-        ? this.sweeping.sweep
-        : new Sweep(this.server.keyspace, action, retained);
+      this.sweeping?.args === args ? this.sweeping.sweep : new Sweep(this.server.keyspace, action, retained);
     const batch = encodeCommands(sweep.next());
     if (!this.apply(client, batch, sweep.isComplete ? changes : {})) return;
-    if (!sweep.isComplete) this.sweeping = { words, sweep };
+    if (!sweep.isComplete) this.sweeping = { args, sweep };
     client.reply.integer(Number(sweep.isComplete));
   }
 
   /** Parses the changes of a request. Replies with an error and returns null unless the migration record has the expected fields. */
-  private changesIn({ reply }: Client, request: Request, own: MigrationRecord = {}): MigrationRecord | null {
+  private changesIn(
+    { reply }: Client,
+    request: Request,
+    extraFields: MigrationRecord = {},
+  ): MigrationRecord | null {
     const [expected, changes] = [parseRecord(request.text(2)), parseRecord(request.text(3))];
-    const present = new Map(Object.entries({ ...this.state, ...own }));
+    const present = new Map(Object.entries({ ...this.state, ...extraFields }));
     if (expected === null || changes === null || 'keys' in changes) reply.error('ERR syntax error');
     else if (Object.entries(expected).some(([name, value]) => (present.get(name) ?? '') !== value))
       reply.error('CONFLICT The state of the migration has changed.');
@@ -226,8 +233,8 @@ export class MigrationTarget implements Gate {
       failure = applyBatch(client, this.applier, batch);
     } finally {
       // A failed batch is partly applied, so no stream position describes the data any more.
-      const own = failure === null ? changes : { failure };
-      const outcome = this.isVoid ? { ...cleared(this.record, /^/), ...own } : own;
+      const extraFields = failure === null ? changes : { failure };
+      const outcome = this.isInherited ? { ...cleared(this.record, /^/), ...extraFields } : extraFields;
       this.change(outcome);
       server.keyspace.dirty++;
       server.dispatcher.suppressPropagation();
@@ -238,7 +245,7 @@ export class MigrationTarget implements Gate {
   }
 
   private change(changes: MigrationRecord): void {
-    this.takeLoaded();
+    this.adoptLoadedRecord();
     this.install(
       Object.fromEntries(Object.entries({ ...this.record, ...changes }).filter(([, value]) => value !== '')),
     );
@@ -253,7 +260,7 @@ export class MigrationTarget implements Gate {
 
   private updateGate(): void {
     const { server } = this;
-    const isClosed = refusesClients(this.record) && !this.isVoid;
+    const isClosed = refusesClients(this.record) && !this.isInherited;
     if (server.isMigrating === isClosed) return;
     server.isMigrating = isClosed;
     server.keyspace.expiryPaused = server.isMigrating || server.pause.isActive;

@@ -10,15 +10,16 @@ import type { Command, CommandSpec } from '../../engine/server/dispatch/command.
 import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
 import { INFO_ORDER } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
-import { MIGRATION_COMMAND, SLOT_MOVES } from './record.js';
-import { describeScope, isWholeDataset, parseMarks, type TargetMark } from './restore-marks.js';
+import { MIGRATION_COMMAND, SLOT_MOVES } from './migration-record.js';
+import { describeScope, isEntireDataset, parseMarks, type RestoreMark } from './restore-marks.js';
 
-const REFUSAL = 'RESTORING The data are unavailable until their restore is complete. See `vedette status`.';
+const RESTORING_ERROR =
+  'RESTORING The data are unavailable until their restore is complete. See `vedette status`.';
 
 export class RestoreGate implements Gate {
   readonly rank = GateRank.Restore;
   private text = '';
-  private marks: readonly TargetMark[] = [];
+  private marks: readonly RestoreMark[] = [];
   /** The restore marks that each connection has seen. A restore that supersedes another one has a new id, and so locks the old one out. */
   private readonly admitted = new WeakMap<Client, readonly string[]>();
 
@@ -34,7 +35,7 @@ export class RestoreGate implements Gate {
       inAll: true,
       isPresent: () => this.marks.length > 0,
       write: (info) => {
-        const mark = this.marks.find(isWholeDataset) ?? this.marks[0];
+        const mark = this.marks.find(isEntireDataset) ?? this.marks[0];
         const isRunning = [...server.clients.all()].some((client) => this.passes(client, mark));
         info.field('restore_incomplete', this.marks.length);
         info.field('restore_running', Number(isRunning));
@@ -56,7 +57,7 @@ export class RestoreGate implements Gate {
       const { blocked } = client;
       if (blocked?.kind !== 'keys') continue;
       if (this.marks.some((mark) => blocked.keys.some((key) => isIncomplete(mark, client, key))))
-        server.blocking.unblock(client, REFUSAL);
+        server.blocking.unblock(client, RESTORING_ERROR);
     }
   }
 
@@ -65,9 +66,9 @@ export class RestoreGate implements Gate {
     const queued = command.name === 'exec' ? client.transaction : null;
     for (const mark of this.marks) {
       if (this.passes(client.caller ?? client, mark)) continue;
-      if (needsKeys(mark, client, command, request)) return REFUSAL;
+      if (needsKeys(mark, client, command, request)) return RESTORING_ERROR;
       if (queued?.commands.some((each, at) => needsKeys(mark, client, each, queued.requestAt(at))))
-        return REFUSAL;
+        return RESTORING_ERROR;
     }
     return null;
   }
@@ -105,24 +106,28 @@ export class RestoreGate implements Gate {
     reply.bulk(this.text);
   }
 
-  private passes(client: Client, { id }: TargetMark): boolean {
+  private passes(client: Client, { id }: RestoreMark): boolean {
     return this.admitted.get(client)?.includes(id) === true;
   }
 }
 
-function needsKeys(mark: TargetMark, client: Client, command: Command, request: Request): boolean {
+function needsKeys(mark: RestoreMark, client: Client, command: Command, request: Request): boolean {
   // Slot moves are refused, because the moved keys would leave their restore mark behind.
   if (SLOT_MOVES.has(command.fullName)) return true;
   // DBSIZE is allowed, because it shows the progress of the restore, as INFO does.
   if (command.name === 'dbsize') return false;
   const usesData = command.isWrite || command.isReadOnly;
-  if (usesData && isWholeDataset(mark)) return true;
+  if (usesData && isEntireDataset(mark)) return true;
   if (!usesData && command.spec.group !== 'scripting') return false;
   const { positions, count } = command.keys.find(request);
   return positions.slice(0, count).some((at) => isIncomplete(mark, client, request.text(at)));
 }
 
-function isIncomplete({ pattern, slots, keepsKeys }: TargetMark, { database }: Client, key: string): boolean {
+function isIncomplete(
+  { pattern, slots, keepsKeys }: RestoreMark,
+  { database }: Client,
+  key: string,
+): boolean {
   if (pattern !== null && !matchesGlob(pattern, key)) return false;
   const slot = keySlot(key);
   if (slots?.some(([first, last]) => first <= slot && slot <= last) === false) return false;

@@ -3,7 +3,7 @@
  * Pure.
  */
 import * as v from 'valibot';
-import { count, parseJson, type Shaped } from '../../base/platform/json-shapes.js';
+import { count, parseJson, type Shaped } from '../../base/platform/json-schemas.js';
 
 export const RESTORE_COMMAND = ['MIGRATION', 'RESTORE'] as const;
 
@@ -17,7 +17,7 @@ const scope = v.object({
   keepsKeys: v.boolean(),
 });
 
-export type TargetMark = Shaped<typeof mark>;
+export type RestoreMark = Shaped<typeof mark>;
 const mark = v.object({
   ...scope.entries,
   /** A random id for each run of `vedette restore`. */
@@ -32,15 +32,15 @@ const mark = v.object({
   isComplete: v.boolean(),
 });
 
-export function parseMarks(text: string): readonly TargetMark[] | null {
+export function parseMarks(text: string): readonly RestoreMark[] | null {
   return text === '' ? [] : parseJson(text, v.array(mark));
 }
 
-export function formatMarks(marks: readonly TargetMark[]): string {
+export function formatMarks(marks: readonly RestoreMark[]): string {
   return marks.length === 0 ? '' : JSON.stringify(marks);
 }
 
-export function isWholeDataset({ pattern, slots }: RestoreScope): boolean {
+export function isEntireDataset({ pattern, slots }: RestoreScope): boolean {
   return pattern === null && slots === null;
 }
 

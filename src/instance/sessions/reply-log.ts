@@ -5,7 +5,7 @@
  * A reply begins with its tag if it has one, so servers that know no tags pass them on.
  * A position counts all bytes that were ever appended, so it stays valid when the oldest entries are dropped.
  */
-import { allocateBytes, copyBytes, NO_BYTES, withView } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES, withView } from '../../base/resp/buffer-operations.js';
 import { integerLength, writeInteger } from '../../base/resp/number-bytes.js';
 import type { OutputBuffer } from '../../base/resp/output-buffer.js';
 import { NO_TAG, TAG_BYTES, writeTag } from '../../base/resp/reply-tags.js';
@@ -15,9 +15,9 @@ const MISSING = 45;
 const ZERO = 48;
 const PLACEHOLDER = 63;
 const REPEATABLE_ENTRY = withView(Buffer.from('1:?', 'latin1'));
-const SMALLEST_BYTES = 256;
+const MIN_BUFFER_BYTES = 256;
 /** A buffer larger than this is freed when the reply log becomes empty. */
-const LARGEST_IDLE_BYTES = 32 * 1024;
+const MAX_IDLE_BUFFER_BYTES = 32 * 1024;
 /** The maximum size of an entry's header, in front of its reply. */
 export const ENTRY_HEADER_BYTES = 11 + TAG_BYTES;
 
@@ -107,7 +107,7 @@ export class ReplyLog {
     this.start = this.end = 0;
     this.first = number;
     this.last = number - 1;
-    if (this.capacity <= LARGEST_IDLE_BYTES) return;
+    if (this.capacity <= MAX_IDLE_BUFFER_BYTES) return;
     this.account.spare = this.buffer;
     this.useBuffer(NO_BYTES);
   }
@@ -120,7 +120,7 @@ export class ReplyLog {
   /** Shrinks a buffer that earlier replies have left too large. */
   trim(): void {
     const { buffer, start, end, sizeBytes } = this;
-    if (this.capacity <= 2 * (sizeBytes + SMALLEST_BYTES)) return;
+    if (this.capacity <= 2 * (sizeBytes + MIN_BUFFER_BYTES)) return;
     this.useBuffer(sizeBytes === 0 ? NO_BYTES : allocateBytes(sizeBytes));
     this.moveToStart(buffer, start, end);
   }
@@ -161,7 +161,7 @@ export class ReplyLog {
 
   private bufferFor(bytes: number): Buffer {
     const { spare } = this.account;
-    if (spare.length < bytes || spare.length > 2 * bytes) return allocateBytes(bytes + SMALLEST_BYTES);
+    if (spare.length < bytes || spare.length > 2 * bytes) return allocateBytes(bytes + MIN_BUFFER_BYTES);
     this.account.spare = NO_BYTES;
     return spare;
   }
@@ -190,7 +190,7 @@ export function endOfEntryIn(bytes: Buffer, from: number, end: number): number {
   return at > from && at + length < end && bytes[at] === COLON ? at + 1 + length : -1;
 }
 
-/** Whether the reply of an entry begins with `?`: it is repeatable, or has references (references.ts). */
+/** Whether the reply of an entry begins with `?`: it is repeatable, or has references (reply-references.ts). */
 export function hasPlaceholderAt(bytes: Buffer, from: number, end: number): boolean {
   let at = from + 1;
   while (at < end && bytes[at] !== COLON) at++;

@@ -4,7 +4,7 @@
  * A tag on every reply would slow pipelines down. So replies are tagged wherever the two ends could get out of step: at the start of each
  * batch of input, and at and after the commands that a proxy sends itself or that may have several replies.
  */
-import { allocateBytes } from '../../base/resp/byte-ranges.js';
+import { allocateBytes } from '../../base/resp/buffer-operations.js';
 import { NO_TAG, TAG_BYTES, tagOf, writeTag } from '../../base/resp/reply-tags.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';

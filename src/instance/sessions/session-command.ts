@@ -44,9 +44,9 @@ import { FRAME_VERSION } from '../../base/multiplexing/frames.js';
 import { SUBFLOW_COUNT } from '../../base/multiplexing/subflow.js';
 import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
 import { linkStateOf } from './link-states.js';
-import { tellCheckpoint } from './messages/listeners.js';
+import { notifyCheckpoint } from './messages/proxy-subscribers.js';
 import type { Sessions } from './sessions.js';
-import { formatToken, parseToken } from './token.js';
+import { formatToken, parseToken } from './session-token.js';
 import { VERSION_6_PROBES } from './version-6.js';
 
 const SESSION_VERSION = 3;
@@ -57,7 +57,7 @@ const WRONG_NODE = 'WRONGNODE This is not the node that the proxy expects';
 const ADDRESS = /^[\w.:%[\]-]{1,64}$/;
 const MARK = /^\w{1,64}$/;
 /** The limit keeps the count of suspect commands a small integer for V8. */
-const MOST_SUSPECTS = 2 ** 30 - 1;
+const MAX_SUSPECT_COMMANDS = 2 ** 30 - 1;
 /** With `no_auth` ACL rules do not apply, so every user can have sessions. The handlers check the login instead. */
 const FLAGS: readonly CommandFlag[] = ['no_auth', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'];
 /** A client of a proxy must reach a server in any state, for example with SCRIPT KILL. */
@@ -139,8 +139,8 @@ export function sessionCommand(sessions: Sessions): CommandSpec {
           ? reply.ok()
           : reply.error('ERR unknown version of the rules for shards'),
     },
-    subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseNotice),
-    subcommand('end', 'Drops the session of this connection.', 2, [], refuseNotice),
+    subcommand('confirm', 'Drops the replies that the proxy has received.', 3, [], refuseConfirmOrEnd),
+    subcommand('end', 'Drops the session of this connection.', 2, [], refuseConfirmOrEnd),
   ];
   return {
     ...declare('session', 'Lets a proxy learn the outcome of its commands after a failover.', -2, []),
@@ -261,7 +261,7 @@ function watch(client: Client, request: Request): void {
     return client.reply.error('ERR syntax error');
   client.expectsMaster = expectsMaster;
   client.proxiedAddress = address;
-  client.suspectCommands = Math.min(suspects, MOST_SUSPECTS);
+  client.suspectCommands = Math.min(suspects, MAX_SUSPECT_COMMANDS);
   client.label = null;
   client.reply.ok();
 }
@@ -279,7 +279,7 @@ function fence(client: Client, request: Request): void {
 function listen(client: Client, request: Request): void {
   const isPaused = request.count === 3 && request.isWord(2, 'paused');
   if (request.count > 2 && !isPaused) return client.reply.error('ERR syntax error');
-  client.listener = { isPaused, place: '', rank: '' };
+  client.listener = { isPaused, position: '', rank: '' };
   client.reply.ok();
 }
 
@@ -291,14 +291,14 @@ function checkpoint(client: Client, request: Request): void {
   if (!(number >= 0)) return reply.error('ERR value is not an integer or out of range');
   if (subscriber === client || subscriber?.fence?.mark !== request.text(3))
     return reply.error('ERR No such client');
-  tellCheckpoint(subscriber, number);
+  notifyCheckpoint(subscriber, number);
   reply.ok();
 }
 
 function replay({ messages }: Sessions, client: Client, request: Request): void {
-  const passed = request.safeInteger(3);
-  if (!(passed >= 0)) return client.reply.error('ERR value is not an integer or out of range');
-  const problem = messages.replay(client, request.text(2), passed);
+  const deliveredCount = request.safeInteger(3);
+  if (!(deliveredCount >= 0)) return client.reply.error('ERR value is not an integer or out of range');
+  const problem = messages.replay(client, request.text(2), deliveredCount);
   if (problem === null) client.reply.ok();
   else client.reply.error(`NOMESSAGES ${problem}`);
 }
@@ -327,8 +327,8 @@ function forget(sessions: Sessions, client: Client, request: Request): void {
   client.reply.ok();
 }
 
-/** A valid CONFIRM or END on a connection with a session does not get here (recorder.ts). */
-function refuseNotice({ reply, session }: Client): void {
+/** A valid CONFIRM or END on a connection with a session does not get here (session-recorder.ts). */
+function refuseConfirmOrEnd({ reply, session }: Client): void {
   reply.error(
     session === null ? 'ERR This connection has no session' : 'ERR value is not an integer or out of range',
   );

@@ -5,16 +5,16 @@
  * whose last command number is behind the dataset.
  */
 import type { ConfigValues } from '../../base/config/directives/index.js';
-import { NO_BYTES, viewOf } from '../../base/resp/byte-ranges.js';
-import type { Progress, SessionState } from './records.js';
+import { NO_BYTES, viewOf } from '../../base/resp/buffer-operations.js';
+import type { SessionProgress, SessionState } from './session-records.js';
 import { ENTRY_HEADER_BYTES, type MemoryAccount } from './reply-log.js';
 import { Session } from './session.js';
-import { handleOf } from './token.js';
+import { handleOf } from './session-token.js';
 
 /** The memory of a session without its replies. */
 const SESSION_BYTES = 400;
 /** The size of the cache of recent sessions. It must be a power of two. */
-const RECENT_SESSIONS = 4096;
+const RECENT_CACHE_SIZE = 4096;
 
 type Limits = Pick<ConfigValues, 'session-max-reply-bytes' | 'session-max-memory'>;
 
@@ -81,7 +81,7 @@ export class SessionTable implements MemoryAccount {
     if (!this.byId.delete(session.id)) return;
     this.detached.delete(session);
     if (this.byHandle.get(session.handle) === session) this.byHandle.delete(session.handle);
-    if (this.recent?.[session.recentPlace] === session) this.recent[session.recentPlace] = null;
+    if (this.recent?.[session.cacheIndex] === session) this.recent[session.cacheIndex] = null;
     session.replies.free();
     this.usedBytes -= SESSION_BYTES;
   }
@@ -108,7 +108,7 @@ export class SessionTable implements MemoryAccount {
     if (session !== null) this.advance(session, state);
   }
 
-  advance(session: Session, state: Progress): void {
+  advance(session: Session, state: SessionProgress): void {
     const { replies } = session;
     // Ignores outdated records, because DEBUG LOADAOF replays those of sessions whose newer state this server has.
     if (session.client !== null || state.last < replies.last) return;
@@ -124,10 +124,11 @@ export class SessionTable implements MemoryAccount {
 
   /** The session of a record, which is added if it is new. Null if there is no memory for it. */
   private sessionOf({ bytes, idStart, idEnd, userEnd }: SessionState, nowMs: number): Session | null {
-    const recent = (this.recent ??= new Array<Session | null>(RECENT_SESSIONS).fill(null));
+    const recent = (this.recent ??= new Array<Session | null>(RECENT_CACHE_SIZE).fill(null));
     // The first bytes of an id suffice as a hash, because they are random.
-    const place = (Math.imul(viewOf(bytes).getInt32(idStart), 0x9e3779b1) >>> 16) & (RECENT_SESSIONS - 1);
-    const known = recent[place];
+    const cacheIndex =
+      (Math.imul(viewOf(bytes).getInt32(idStart), 0x9e3779b1) >>> 16) & (RECENT_CACHE_SIZE - 1);
+    const known = recent[cacheIndex];
     if (known !== null && hasId(known, bytes, idStart, idEnd)) return known;
     const id = bytes.latin1Slice(idStart, idEnd);
     let session = this.byId.get(id);
@@ -138,9 +139,9 @@ export class SessionTable implements MemoryAccount {
       session = this.add(id, bytes.latin1Slice(idEnd + 1, userEnd));
       this.detach(session, nowMs);
     }
-    if (recent[session.recentPlace] === session) recent[session.recentPlace] = null;
-    session.recentPlace = place;
-    return (recent[place] = session);
+    if (recent[session.cacheIndex] === session) recent[session.cacheIndex] = null;
+    session.cacheIndex = cacheIndex;
+    return (recent[cacheIndex] = session);
   }
 }
 

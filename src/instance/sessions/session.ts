@@ -1,7 +1,7 @@
 /** What a server knows of one session: its user, how many of its commands have run, and their replies. */
 import type { Client } from '../../engine/server/clients/client.js';
 import { ReplyLog, type MemoryAccount } from './reply-log.js';
-import { handleOf } from './token.js';
+import { handleOf } from './session-token.js';
 
 export class Session {
   /** `replies.last` is the number of the last command that has run in this dataset. */
@@ -13,7 +13,7 @@ export class Session {
   /** Since when the session has had no connection, by the steady clock. */
   detachedAtMs = 0;
   /** The session's index in the table's cache of recent sessions. */
-  recentPlace = 0;
+  cacheIndex = 0;
 
   /** The short id that identifies the session in a shared mark. */
   readonly handle: number;

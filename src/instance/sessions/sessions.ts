@@ -10,16 +10,16 @@
  *
  * 1. The proxy opens a session on one connection to one master, and keeps each command until its reply arrives (proxy/links/). Both ends
  *    number the commands in order.
- * 2. The master stores each reply until the proxy confirms it (recorder.ts, reply-log.ts).
+ * 2. The master stores each reply until the proxy confirms it (session-recorder.ts, reply-log.ts).
  * 3. Each execution unit with a write ends with a *mark*: a record of the session's last command number and its replies, inside the same
- *    MULTI and EXEC (records.ts). Marks travel in the replication stream, the AOF and snapshots, so every server that has a write also has
+ *    MULTI and EXEC (session-records.ts). Marks travel in the replication stream, the AOF and snapshots, so every server that has a write also has
  *    its mark.
  * 4. After a broken connection the proxy sends SESSION RESUME to the current master. That closes the old connection, so that no late
  *    command can run, and returns the last executed number and the stored replies.
  * 5. The proxy resends the later commands in a new session, so two histories never give different commands the same number.
  */
 import { recordCommand } from '../../replication/stream-records.js';
-import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import type { Persistence } from '../../engine/persistence/persistence.js';
 import { SESSIONS_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Replication } from '../../replication/replication.js';
@@ -27,9 +27,9 @@ import type { Client } from '../../engine/server/clients/client.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
 import { INFO_ORDER, type InfoSection } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';
-import { MessageKeeper } from './messages/message-keeper.js';
-import { OpenUnit } from './open-unit.js';
-import { Recorder, type RecorderOwner } from './recorder.js';
+import { MessageBacklogController } from './messages/backlog-controller.js';
+import { SharedExecutionUnit } from './shared-execution-unit.js';
+import { SessionRecorder, type RecorderOwner } from './session-recorder.js';
 import {
   endedRecord,
   joinRecords,
@@ -40,18 +40,18 @@ import {
   StateEncoder,
   withEntries,
   type SessionRecord,
-} from './records.js';
-import { References } from './references.js';
+} from './session-records.js';
+import { ReplyReferences } from './reply-references.js';
 import { ReplyTagger } from './reply-tagger.js';
 import { sessionCommand } from './session-command.js';
 import { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
 import { applySharedMark, isSharedMark, SharedMarkWriter } from './shared-mark.js';
-import { SpentSession } from './spent-session.js';
-import { handleOf, hasPartedBefore, ID_LENGTH, type Token } from './token.js';
+import { ReadOnlyRefusalSession } from './read-only-refusal-session.js';
+import { handleOf, hasDivergedBefore, ID_LENGTH, type SessionToken } from './session-token.js';
 
 /** The outcome of a session's commands. */
-export interface Outcome {
+export interface SessionOutcome {
   /** Commands with greater numbers have not run, and never will. */
   readonly last: number;
   readonly writes: number;
@@ -61,14 +61,14 @@ export interface Outcome {
 
 export class Sessions implements RecorderOwner {
   readonly table: SessionTable;
-  readonly references: References;
-  readonly unit: OpenUnit;
-  readonly messages: MessageKeeper;
+  readonly references: ReplyReferences;
+  readonly unit: SharedExecutionUnit;
+  readonly messages: MessageBacklogController;
   /** The connections that have named the supported version of sessions. */
   readonly versionedClients = new WeakSet<Client>();
   /** The sessions for which the replicas store many bytes of replies. */
-  private readonly largeRecorders = new Set<Recorder>();
-  private readonly recorders = new Map<Client, Recorder>();
+  private readonly largeRecorders = new Set<SessionRecorder>();
+  private readonly recorders = new Map<Client, SessionRecorder>();
   /** Sessions that this master has dropped, and that its replicas still have: their ids by their handles. */
   private readonly ended = new Map<number, string>();
   /** Whether a snapshot is being loaded, or its sessions have not been adopted yet. */
@@ -82,22 +82,27 @@ export class Sessions implements RecorderOwner {
     { snapshots }: Persistence,
   ) {
     this.table = new SessionTable(server.config.values);
-    this.references = new References(server);
-    this.unit = new OpenUnit(server.propagation, new SharedMarkWriter(server.knobs.sessionSharedMarkBytes));
-    this.messages = new MessageKeeper(server, replication);
+    this.references = new ReplyReferences(server);
+    this.unit = new SharedExecutionUnit(
+      server.propagation,
+      new SharedMarkWriter(server.knobs.sessionSharedMarkBytes),
+    );
+    this.messages = new MessageBacklogController(server, replication);
     server.propagation.owner = this.unit;
     server.commands.registerUnlisted(sessionCommand(this));
     server.info.add(INFO_ORDER.sessions, this.infoSection());
     server.cronTasks.push(() => this.tick());
     server.clientCloseListeners.push((client) => this.detach(client));
     replication.onSessionRecord = (request, isLive) => {
-      this.takeLoaded();
+      this.adoptLoadedSessions();
       this.read(request.buffer, request.startOf(2), request.endOf(2));
       // The AOF of a replica needs the session record too.
       if (isLive) server.propagation.addRequest(NO_DATABASE, request);
     };
-    replication.datasetListeners.push((event) => (event === 'given-up' ? this.discard() : this.takeLoaded()));
-    snapshots.ownFields.set(SESSIONS_FIELD, () => joinRecords(this.records()));
+    replication.datasetListeners.push((event) =>
+      event === 'given-up' ? this.discard() : this.adoptLoadedSessions(),
+    );
+    snapshots.auxFields.set(SESSIONS_FIELD, () => joinRecords(this.records()));
     snapshots.baseCommands = () => this.records().map(recordCommand);
   }
 
@@ -105,31 +110,31 @@ export class Sessions implements RecorderOwner {
     this.end(session);
   }
 
-  onLargeMark(recorder: Recorder): void {
+  onLargeMark(recorder: SessionRecorder): void {
     this.largeRecorders.add(recorder);
   }
 
   /** Opens a session for a client. Returns null if `session-max-memory` leaves no room. */
-  open(client: Client): Token | null {
+  open(client: Client): SessionToken | null {
     const { server, table } = this;
     const { identity, offset } = this.replication.history;
-    this.takeLoaded();
+    this.adoptLoadedSessions();
     this.evict();
     if (table.isFull) return null;
     const session = table.add(this.newId(), client.user.name);
-    const recorder = new Recorder(client, session, this, new ReplyTagger(client));
+    const recorder = new SessionRecorder(client, session, this, new ReplyTagger(client));
     session.client = client;
     client.session = recorder;
     this.recorders.set(client, recorder);
     this.counts.opened++;
-    propagateRecord(server.propagation, new StateEncoder(session).whole());
+    propagateRecord(server.propagation, new StateEncoder(session).fullState());
     return { id: session.id, replid: identity.replid, offset };
   }
 
   /** Closes a session's connection, and returns the outcome of its commands; null if that is unknown. */
-  resume(client: Client, token: Token, received: number): Outcome | null {
-    const session = this.findOwn(client, token);
-    if (session === undefined && !hasPartedBefore(this.replication.history.identity, token)) {
+  resume(client: Client, token: SessionToken, received: number): SessionOutcome | null {
+    const session = this.findForUser(client, token);
+    if (session === undefined && !hasDivergedBefore(this.replication.history.identity, token)) {
       this.counts.unknown++;
       return null;
     }
@@ -142,8 +147,8 @@ export class Sessions implements RecorderOwner {
     return { last: replies.last, writes, replies: kept.map((reply) => reply ?? NO_BYTES) };
   }
 
-  forget(client: Client, token: Token): void {
-    const session = this.findOwn(client, token);
+  forget(client: Client, token: SessionToken): void {
+    const session = this.findForUser(client, token);
     if (session?.client === null) this.end(session);
   }
 
@@ -156,14 +161,14 @@ export class Sessions implements RecorderOwner {
     this.messages.roleChanged();
     for (const client of [...this.recorders.keys()]) {
       if (client.isReplying) client.closeAfterReply = true;
-      else if (client.fence !== null && client.heldBytes === 0) this.spend(client);
+      else if (client.fence !== null && client.heldBytes === 0) this.refuseFurtherCommands(client);
       else client.close();
     }
   }
 
-  private spend(client: Client): void {
+  private refuseFurtherCommands(client: Client): void {
     this.detach(client);
-    client.session = new SpentSession(client);
+    client.session = new ReadOnlyRefusalSession(client);
   }
 
   /**
@@ -177,8 +182,8 @@ export class Sessions implements RecorderOwner {
     return isTaken ? this.newId() : id;
   }
 
-  private findOwn({ user }: Client, { id }: Token): Session | undefined {
-    this.takeLoaded();
+  private findForUser({ user }: Client, { id }: SessionToken): Session | undefined {
+    this.adoptLoadedSessions();
     const session = this.table.find(id);
     return session?.userName === user.name ? session : undefined;
   }
@@ -205,7 +210,7 @@ export class Sessions implements RecorderOwner {
   private tick(): void {
     const { server } = this;
     if (server.persistenceStatus.loading !== null) return;
-    this.takeLoaded();
+    this.adoptLoadedSessions();
     this.table.trim();
     this.evict();
     if (server.role === 'master') this.expire();
@@ -226,7 +231,7 @@ export class Sessions implements RecorderOwner {
       const { session } = recorder;
       if (session.client !== null && session.replies.sizeBytes > 0) continue;
       this.largeRecorders.delete(recorder);
-      if (session.client !== null) states.push(new StateEncoder(session).whole());
+      if (session.client !== null) states.push(new StateEncoder(session).fullState());
     }
     return states;
   }
@@ -250,10 +255,10 @@ export class Sessions implements RecorderOwner {
   }
 
   private records(): string[] {
-    this.takeLoaded();
+    this.adoptLoadedSessions();
     return Array.from(this.table.all(), (session) => {
       const recorder = session.client === null ? undefined : this.recorders.get(session.client);
-      return recorder?.stateForSnapshot() ?? new StateEncoder(session).whole();
+      return recorder?.stateForSnapshot() ?? new StateEncoder(session).fullState();
     });
   }
 
@@ -284,7 +289,7 @@ export class Sessions implements RecorderOwner {
   }
 
   /** Adopts the sessions of the snapshot that was loaded last. */
-  private takeLoaded(): void {
+  private adoptLoadedSessions(): void {
     const { loadedFields } = this.server.keyspace;
     if (!this.awaitsSnapshot) return;
     this.awaitsSnapshot = false;

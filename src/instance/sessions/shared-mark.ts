@@ -6,9 +6,15 @@
  * The length 0 stands for one `+OK`.
  */
 import { SESSION_RECORD_PREFIX } from '../../replication/stream-records.js';
-import { allocateBytes, equalBytes, viewOf, withView, writeLatin1 } from '../../base/resp/byte-ranges.js';
+import {
+  allocateBytes,
+  equalBytes,
+  viewOf,
+  withView,
+  writeLatin1,
+} from '../../base/resp/buffer-operations.js';
 import { NO_DATABASE, type Propagation } from '../../engine/server/dispatch/propagation.js';
-import { beginsWith, type Place, type Progress } from './records.js';
+import { beginsWith, type ReplyPosition, type SessionProgress } from './session-records.js';
 import { endOfEntryIn } from './reply-log.js';
 import type { SessionTable } from './session-table.js';
 import type { Session } from './session.js';
@@ -16,9 +22,9 @@ import type { Session } from './session.js';
 const PREFIX = `${SESSION_RECORD_PREFIX} `;
 const OK_ENTRY = withView(Buffer.from('5:+OK\r\n', 'latin1'));
 const HANDLE_BYTES = 4;
-const LONGEST_NUMBER_BYTES = 7;
-const LONGEST_HEAD_BYTES = HANDLE_BYTES + 5 * LONGEST_NUMBER_BYTES;
-const MORE = 128;
+const MAX_VARINT_BYTES = 7;
+const MAX_HEAD_BYTES = HANDLE_BYTES + 5 * MAX_VARINT_BYTES;
+const CONTINUATION_BIT = 128;
 
 export class SharedMarkWriter {
   private readonly bytes: Buffer;
@@ -30,13 +36,13 @@ export class SharedMarkWriter {
   }
 
   /** Adds a session's replies between two positions. Returns false if there is no room for them. */
-  add({ handle, replies, writes }: Session, after: Place, upTo: Place): boolean {
+  add({ handle, replies, writes }: Session, after: ReplyPosition, upTo: ReplyPosition): boolean {
     const { bytes } = this;
     const end = upTo.number + 1;
     const first = Math.min(Math.max(after.number + 1, replies.first), end);
     const from = Math.max(after.position, replies.startPosition);
     const entriesBytes = Math.max(0, upTo.position - from);
-    if (this.length + LONGEST_HEAD_BYTES + entriesBytes > this.capacityBytes) return false;
+    if (this.length + MAX_HEAD_BYTES + entriesBytes > this.capacityBytes) return false;
     if (writes > upTo.number || replies.first > end) return false;
     viewOf(bytes).setInt32(this.length, handle);
     let at = this.number(this.length + HANDLE_BYTES, upTo.number);
@@ -60,7 +66,8 @@ export class SharedMarkWriter {
   private number(start: number, value: number): number {
     let at = start;
     let rest = value;
-    for (; rest >= MORE; rest = Math.floor(rest / MORE)) this.bytes[at++] = MORE + (rest % MORE);
+    for (; rest >= CONTINUATION_BIT; rest = Math.floor(rest / CONTINUATION_BIT))
+      this.bytes[at++] = CONTINUATION_BIT + (rest % CONTINUATION_BIT);
     this.bytes[at] = rest;
     return at + 1;
   }
@@ -72,7 +79,7 @@ export function isSharedMark(bytes: Buffer, start: number, end: number): boolean
 
 /** Scratch space for the five numbers and the progress of the session that is being parsed. */
 const numbers = [0, 0, 0, 0, 0];
-const progress: { -readonly [Key in keyof Progress]: Progress[Key] } = {
+const progress: { -readonly [Key in keyof SessionProgress]: SessionProgress[Key] } = {
   bytes: OK_ENTRY,
   writes: 0,
   firstUnconfirmed: 0,
@@ -117,10 +124,11 @@ function readProgress(bytes: Buffer, start: number, end: number): number {
 function readNumbers(bytes: Buffer, start: number, end: number): number {
   let at = start;
   for (let i = 0; i < numbers.length; i++) {
-    const limit = Math.min(end, at + LONGEST_NUMBER_BYTES);
+    const limit = Math.min(end, at + MAX_VARINT_BYTES);
     let value = 0;
     let weight = 1;
-    for (; at < limit && bytes[at] >= MORE; weight *= MORE) value += (bytes[at++] - MORE) * weight;
+    for (; at < limit && bytes[at] >= CONTINUATION_BIT; weight *= CONTINUATION_BIT)
+      value += (bytes[at++] - CONTINUATION_BIT) * weight;
     if (at >= limit) return -1;
     numbers[i] = value + bytes[at++] * weight;
   }

@@ -6,19 +6,19 @@
 import type { Clock } from '../../base/platform/platform.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
-import { TURN_EXPIRY_MS } from '../times.js';
+import { TURN_EXPIRY_MS } from '../timeouts.js';
 
 /**
  * The member that serializes the changes of users and settings. In a cluster it runs the master of the first shard whose master is
  * reachable.
  */
-export function orderingMember({ shards }: GroupView): MemberName | undefined {
+export function coordinatingMember({ shards }: GroupView): MemberName | undefined {
   return shards.find(({ master }) => master !== null)?.master?.name;
 }
 
 /** The members that want to make a change. Each member keeps this queue, so a new leader has it already. */
 export class ChangeQueue {
-  private readonly askedAtMs = new Map<MemberName, number>();
+  private readonly requestedAtMs = new Map<MemberName, number>();
 
   /** @param onChange called when the turn passes to another member */
   constructor(
@@ -27,19 +27,19 @@ export class ChangeQueue {
   ) {}
 
   get first(): MemberName | undefined {
-    return this.askedAtMs.keys().next().value;
+    return this.requestedAtMs.keys().next().value;
   }
 
   /**
    * Records whether a member still wants a turn, and returns whether it is first in the queue. An entry expires unless its member repeats
    * the request.
    */
-  ask(name: MemberName, wantsTurn: boolean): boolean {
-    const { askedAtMs, first } = this;
+  update(name: MemberName, wantsTurn: boolean): boolean {
+    const { requestedAtMs, first } = this;
     const nowMs = this.clock.monotonicMs();
-    if (wantsTurn) askedAtMs.set(name, nowMs);
-    else askedAtMs.delete(name);
-    for (const [other, atMs] of askedAtMs) if (nowMs - atMs > TURN_EXPIRY_MS) askedAtMs.delete(other);
+    if (wantsTurn) requestedAtMs.set(name, nowMs);
+    else requestedAtMs.delete(name);
+    for (const [other, atMs] of requestedAtMs) if (nowMs - atMs > TURN_EXPIRY_MS) requestedAtMs.delete(other);
     if (this.first !== first) this.onChange();
     return this.hasTurn(name);
   }

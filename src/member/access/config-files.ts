@@ -6,8 +6,8 @@
  * The ledger stores the fingerprints of each member's file, so the rule also holds while members are down, and on a new disk.
  */
 import {
-  isSameWords,
-  partsOf,
+  isSameValue,
+  parseSubject,
   subjectOf,
   type Assignment,
   type Change,
@@ -38,9 +38,9 @@ const indexes = new WeakMap<Fingerprints, ReadonlyMap<Subject, string>>();
 
 export class ConfigFiles {
   /** The fingerprints of this member's `--config`; null if no server has read that file. */
-  own: Fingerprints | null;
+  localFile: Fingerprints | null;
   /** The files that were last searched for removed `user` lines. */
-  private searched: readonly (Fingerprints | null)[] = [];
+  private lastSearchedFiles: readonly (Fingerprints | null)[] = [];
 
   constructor(
     private readonly hash: Hashing,
@@ -48,17 +48,17 @@ export class ConfigFiles {
     private readonly ledger: Ledger,
     private readonly log: Logger,
   ) {
-    this.own = ledger.files && this.fingerprintsOf(ledger.files);
+    this.localFile = ledger.files && this.fingerprintsOf(ledger.files);
   }
 
   /** Returns a function that gives the fingerprints of the lines about a subject in all files. */
   linesIn(members: Members | null): (subject: Subject) => string[] {
-    const files = [this.own, ...(members === null ? [] : this.otherFiles(members))];
+    const files = [this.localFile, ...(members === null ? [] : this.otherFiles(members))];
     return (subject) => [...new Set(files.flatMap((file) => lineIn(file, subject) ?? []))];
   }
 
   /** Records the results of commands in the ledger, with the `--config` lines that they override. */
-  takeCommands(members: Members | null, assignments: readonly Assignment[]): void {
+  recordCommands(members: Members | null, assignments: readonly Assignment[]): void {
     const linesAbout = this.linesIn(members);
     this.ledger.record(
       assignments.map(([subject, words]) => ({ subject, words, overrides: linesAbout(subject) })),
@@ -69,10 +69,12 @@ export class ConfigFiles {
    * Records the `--config` file with which the server has started, and its edits. The ledger must already have all acknowledged changes.
    * @param harmful the users and directives whose lines would stop the group
    */
-  takeFile(members: Members, lines: readonly Assignment[], harmful: readonly Subject[]): void {
+  recordFile(members: Members, lines: readonly Assignment[], harmful: readonly Subject[]): void {
     const { ledger, log, self } = this;
     const file = this.fingerprintsOf(lines);
-    if ([this.own, recordedFile(ledger, self)].every((known) => isSameWords(known?.flat(), file.flat())))
+    if (
+      [this.localFile, recordedFile(ledger, self)].every((known) => isSameValue(known?.flat(), file.flat()))
+    )
       return;
     const edits = this.editsIn(members, lines, file).filter(({ subject }) => {
       const isHarmful = harmful.includes(subject);
@@ -82,7 +84,7 @@ export class ConfigFiles {
       return !isHarmful;
     });
     const overrides = [HEADING, ...file.map(([subject, fingerprint]) => `${fingerprint} ${subject}`)];
-    this.own = file;
+    this.localFile = file;
     ledger.recordFile(lines, [...edits, { subject: subjectOf('file', self), words: [], overrides }]);
   }
 
@@ -90,12 +92,13 @@ export class ConfigFiles {
    * Deletes the users that a command has changed and that no member's `--config` defines any more. This is needed because a member with a
    * new data directory cannot recognize a removed line as an edit.
    */
-  deleteUsersOfLostLines(members: Members): void {
-    const files = [this.own, ...this.otherFiles(members)];
+  deleteUsersOfRemovedLines(members: Members): void {
+    const files = [this.localFile, ...this.otherFiles(members)];
     const isSearched =
-      files.length === this.searched.length && files.every((file, at) => file === this.searched[at]);
+      files.length === this.lastSearchedFiles.length &&
+      files.every((file, at) => file === this.lastSearchedFiles[at]);
     if (isSearched || files.includes(null)) return;
-    this.searched = files;
+    this.lastSearchedFiles = files;
     const linesAbout = this.linesIn(members);
     const lost = this.ledger.changes
       .all()
@@ -103,7 +106,7 @@ export class ConfigFiles {
         ({ subject, words, overrides }) =>
           overrides.length > 0 &&
           (words?.length ?? 0) > 0 &&
-          partsOf(subject).kind === 'user' &&
+          parseSubject(subject).kind === 'user' &&
           linesAbout(subject).length === 0,
       );
     for (const { subject } of lost)
@@ -116,11 +119,11 @@ export class ConfigFiles {
    * itself.
    */
   private editsIn(members: Members, lines: readonly Assignment[], file: Fingerprints): NewChange[] {
-    const before = this.own ?? recordedFile(this.ledger, this.self);
+    const before = this.localFile ?? recordedFile(this.ledger, this.self);
     if (before === null) return [];
     const others = this.otherFiles(members);
     const values = new Map(lines);
-    const subjects = new Set([...file, ...(this.own ?? [])].map(([subject]) => subject));
+    const subjects = new Set([...file, ...(this.localFile ?? [])].map(([subject]) => subject));
     return [...subjects].flatMap((subject) => {
       const { words = null, overrides = [] } = this.ledger.changes.get(subject) ?? {};
       const line = lineIn(file, subject);
@@ -128,8 +131,8 @@ export class ConfigFiles {
       const mayBeElsewhere = others.some((other) => other === null || lineIn(other, subject) === line);
       if (line !== undefined && overrides.includes(line) && mayBeElsewhere) return [];
       // A user whose line was removed is deleted, so that another member's file does not bring it back.
-      const edited = values.get(subject) ?? (partsOf(subject).kind === 'user' ? [] : null);
-      return isSameWords(edited, words) ? [] : [{ subject, words: edited, overrides: [] }];
+      const edited = values.get(subject) ?? (parseSubject(subject).kind === 'user' ? [] : null);
+      return isSameValue(edited, words) ? [] : [{ subject, words: edited, overrides: [] }];
     });
   }
 
@@ -156,23 +159,23 @@ export class ConfigFiles {
 }
 
 /** A flag that sets a directive is treated as a line of `--config`, so that changing the flag also replaces an earlier CONFIG SET. */
-export function flagLinesOf({ isBudgetGiven, memoryBudgetBytes }: MemberSettings): Assignment[] {
-  return isBudgetGiven === true ? [[subjectOf('setting', 'maxmemory'), [String(memoryBudgetBytes)]]] : [];
+export function flagLinesOf({ hasMaxmemoryFlag, memoryBudgetBytes }: MemberSettings): Assignment[] {
+  return hasMaxmemoryFlag === true ? [[subjectOf('setting', 'maxmemory'), [String(memoryBudgetBytes)]]] : [];
 }
 
 /** The memory of this member's machine, with the `maxmemory` that its servers have or would get. */
 export function machineMemoryOf(settings: MemberSettings, { changes }: Ledger): MachineMemory {
-  const { totalMemoryBytes: totalBytes, memoryBudgetBytes, isBudgetGiven, config } = settings;
+  const { totalMemoryBytes: totalBytes, memoryBudgetBytes, hasMaxmemoryFlag, config } = settings;
   const sharedBytes = Number(changes.get(subjectOf('setting', 'maxmemory'))?.words?.[0]);
   // CONFIG SET accepts more than a number can hold exactly.
   const exact = (bytes: number): number => Math.min(bytes, Number.MAX_SAFE_INTEGER);
   if (sharedBytes >= 0) return { totalBytes, budgetBytes: exact(sharedBytes), source: 'group' };
-  const source = isBudgetGiven === true || config.memoryBudgetBytes !== undefined ? 'member' : 'default';
+  const source = hasMaxmemoryFlag === true || config.memoryBudgetBytes !== undefined ? 'member' : 'default';
   return { totalBytes, budgetBytes: exact(config.memoryBudgetBytes ?? memoryBudgetBytes), source };
 }
 
 /** The value that a command or this member's file has given a directive. */
-export function chosenValue({ changes, files }: Ledger, directive: string): string | undefined {
+export function configuredValue({ changes, files }: Ledger, directive: string): string | undefined {
   const subject = subjectOf('setting', directive);
   return (changes.get(subject)?.words ?? files?.find(([each]) => each === subject)?.[1])?.[0];
 }

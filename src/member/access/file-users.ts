@@ -1,5 +1,5 @@
 /** The credentials of the ACL users in `--config`. Only a server reads that file, so a witness gets them from the other members. */
-import { partsOf, type Assignment, type Words } from '../../instance/administration/changes.js';
+import { parseSubject, type Assignment, type SubjectValue } from '../../instance/administration/changes.js';
 import { isPasswordRule } from '../../instance/administration/default-user.js';
 import type { Platform } from '../../base/platform/platform.js';
 import type { MemberName } from '../model/member-list.js';
@@ -10,8 +10,8 @@ import { digestOf, type Ledger } from './ledger.js';
 const NO_LOGINS: FileLogins = { digest: '', users: [] };
 
 export class FileUsers {
-  private ownLines: Ledger['files'] = null;
-  private ownLogins = NO_LOGINS;
+  private localLines: Ledger['files'] = null;
+  private cachedLogins = NO_LOGINS;
   private readonly received = new Map<MemberName, FileLogins>();
 
   constructor(
@@ -22,7 +22,7 @@ export class FileUsers {
 
   /** The logins that this member accepts. It is the same array until they change. */
   current(master: MemberName): readonly Assignment[] {
-    if (!this.isWitness) return this.own.users;
+    if (!this.isWitness) return this.localLogins.users;
     return (this.received.get(master) ?? [...this.received.values()].at(0) ?? NO_LOGINS).users;
   }
 
@@ -31,11 +31,13 @@ export class FileUsers {
     return this.isWitness ? (this.received.get(name) ?? NO_LOGINS).digest : undefined;
   }
 
-  answer(knownDigest: string | undefined): FileLogins | undefined {
-    return knownDigest === undefined || knownDigest === this.own.digest ? undefined : this.own;
+  respond(knownDigest: string | undefined): FileLogins | undefined {
+    return knownDigest === undefined || knownDigest === this.localLogins.digest
+      ? undefined
+      : this.localLogins;
   }
 
-  take(name: MemberName, logins: FileLogins): void {
+  receive(name: MemberName, logins: FileLogins): void {
     this.received.set(name, logins);
   }
 
@@ -43,20 +45,20 @@ export class FileUsers {
     return this.settings.list.witnesses.includes(this.settings.self);
   }
 
-  private get own(): FileLogins {
+  private get localLogins(): FileLogins {
     const { files } = this.ledger;
-    if (files !== null && files !== this.ownLines) {
+    if (files !== null && files !== this.localLines) {
       const users = files
-        .filter(([subject]) => partsOf(subject).kind === 'user')
+        .filter(([subject]) => parseSubject(subject).kind === 'user')
         .map(([subject, rules]): Assignment => [subject, loginRules(rules)]);
-      this.ownLines = files;
-      this.ownLogins = { users, digest: digestOf(this.platform, users) };
+      this.localLines = files;
+      this.cachedLogins = { users, digest: digestOf(this.platform, users) };
     }
-    return this.ownLogins;
+    return this.cachedLogins;
   }
 }
 
 /** A user's rules without its permissions. Empty if it is disabled or deleted. */
-export function loginRules(rules: Words): Words {
+export function loginRules(rules: SubjectValue): SubjectValue {
   return rules.includes('on') ? ['on', ...rules.filter(isPasswordRule)] : [];
 }

@@ -12,11 +12,11 @@ import {
   assignmentShape,
   positionShape,
   type Assignment,
-  type Position,
+  type LedgerPosition,
 } from '../../instance/administration/changes.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Logger } from '../../base/log/logger.js';
-import type { Shape } from '../../base/platform/json-shapes.js';
+import type { Shape } from '../../base/platform/json-schemas.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
@@ -24,13 +24,13 @@ import { ServeError } from '../model/errors.js';
 import { passwordsShape, type PasswordRecord } from '../model/shared-ledger.js';
 
 /** The ledger's file is rewritten when it has doubled, which amortizes the cost, but not before it reaches this size. */
-const LEAST_REWRITE_BYTES = 64 * 1024;
+const MIN_REWRITE_BYTES = 64 * 1024;
 
 /** One line of the ledger's file. Each line after the first omits the fields that have not changed. */
 export interface LedgerLine extends ChangesLine {
   readonly passwords?: readonly PasswordRecord[];
   readonly files?: readonly Assignment[] | null;
-  readonly cursors?: readonly (readonly [member: string, Position])[];
+  readonly cursors?: readonly (readonly [member: string, LedgerPosition])[];
 }
 
 const lineShape: Shape<LedgerLine> = v.object({
@@ -40,7 +40,7 @@ const lineShape: Shape<LedgerLine> = v.object({
   cursors: v.optional(v.array(v.strictTuple([v.string(), positionShape]))),
 });
 
-type Written = (isWritten: boolean) => void;
+type WriteCallback = (isWritten: boolean) => void;
 
 export class LedgerFile {
   private readonly path: string;
@@ -64,7 +64,7 @@ export class LedgerFile {
   /** Whether a line can be appended. Otherwise the next write must rewrite the file. */
   get mayAppend(): boolean {
     const { sizeBytes } = this;
-    if (!this.isIntact || sizeBytes > Math.max(2 * this.firstLineBytes, LEAST_REWRITE_BYTES)) return false;
+    if (!this.isIntact || sizeBytes > Math.max(2 * this.firstLineBytes, MIN_REWRITE_BYTES)) return false;
     try {
       return this.disk.statusSync(this.path)?.sizeBytes === sizeBytes;
     } catch (error) {
@@ -104,7 +104,7 @@ export class LedgerFile {
     return null;
   }
 
-  rewrite(line: LedgerLine, done: Written): void {
+  rewrite(line: LedgerLine, done: WriteCallback): void {
     const bytes = encode(line);
     this.disk.replaceFile(this.path, bytes, PRIVATE_FILE_MODE, (error) => {
       if (error === null) this.firstLineBytes = this.sizeBytes = bytes.length;
@@ -112,7 +112,7 @@ export class LedgerFile {
     });
   }
 
-  append(line: LedgerLine, done: Written): void {
+  append(line: LedgerLine, done: WriteCallback): void {
     const bytes = encode(line);
     this.sizeBytes += bytes.length;
     this.disk.open(this.path, 'append', (openError, file) => {
@@ -123,7 +123,7 @@ export class LedgerFile {
     });
   }
 
-  private finish(error: Error | null, done: Written): void {
+  private finish(error: Error | null, done: WriteCallback): void {
     if (error !== null && !this.hasWarned)
       this.log.warning(`Cannot write ${this.path}: ${systemErrorText(error)}. Trying again.`);
     this.hasWarned = error !== null;

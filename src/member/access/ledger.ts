@@ -7,12 +7,12 @@
 import { ChangeLog, type Replacement } from '../../instance/administration/change-log.js';
 import {
   NO_CHANGES,
-  partsOf,
+  parseSubject,
   type Assignment,
   type Change,
   type Changes,
   type NewChange,
-  type Position,
+  type LedgerPosition,
   type Subject,
 } from '../../instance/administration/changes.js';
 import type { Logger } from '../../base/log/logger.js';
@@ -20,20 +20,20 @@ import type { Platform } from '../../base/platform/platform.js';
 import type { MemberName } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
 import type { PasswordRecord, SharedLedger } from '../model/shared-ledger.js';
-import { RETRY_MS } from '../times.js';
+import { RETRY_MS } from '../timeouts.js';
 import { LedgerFile } from './ledger-file.js';
 
 /** The ledger remembers the final positions of this many process runs. A reader whose position is from an older run gets all changes. */
-const MOST_RUNS = 32;
+const MAX_RUNS = 32;
 /** A cursor is saved with the next change, or when it has advanced by this many changes, which a restart would fetch again. */
-const MOST_UNSAVED_STEPS = 16;
+const MAX_UNSAVED_CURSOR_STEPS = 16;
 
 /** The content of the file, apart from the changes themselves. */
-interface Saved {
-  readonly position: Position;
+interface SavedState {
+  readonly position: LedgerPosition;
   readonly passwords: readonly PasswordRecord[];
   readonly files: readonly Assignment[] | null;
-  readonly cursors: ReadonlyMap<string, Position>;
+  readonly cursors: ReadonlyMap<string, LedgerPosition>;
 }
 
 export class Ledger {
@@ -48,14 +48,14 @@ export class Ledger {
   private readonly log: ChangeLog;
   private readonly run: string;
   /** The last position of each process run that has changed this ledger. */
-  private runs: readonly Position[];
+  private runs: readonly LedgerPosition[];
   /** For each other member: the position up to which its ledger has been merged into this one. */
-  private readonly cursors: Map<string, Position>;
+  private readonly cursors: Map<string, LedgerPosition>;
   private readonly settingNames = new Set<string>();
   /** The exclusive or of the hashes of all changes. */
   private checksum = 0n;
   private readonly file: LedgerFile;
-  private saved: Saved;
+  private saved: SavedState;
   private syncedDigest = '';
   private writer: 'idle' | 'writing' | 'writing-again' = 'idle';
 
@@ -76,7 +76,7 @@ export class Ledger {
     this.cursors = new Map(lines.flatMap(({ cursors = [] }) => cursors));
     this.run = platform.random.hex(16);
     this.runs = runs.length > 0 ? runs : [{ run: this.run, sequence: 0 }];
-    this.account(this.log.all().list.map((after) => ({ subject: after.subject, after })));
+    this.updateDigest(this.log.all().list.map((after) => ({ subject: after.subject, after })));
     this.saved = this.state;
     // A process that was killed may not have synced its last line.
     if (this.file.hasAppendedLines) this.save();
@@ -87,7 +87,7 @@ export class Ledger {
     return this.log;
   }
 
-  get position(): Position {
+  get position(): LedgerPosition {
     return this.runs[this.runs.length - 1];
   }
 
@@ -104,19 +104,20 @@ export class Ledger {
    * The changes after a reader's position. That position may be beyond the end of its run, because a crash or a restored disk can lose
    * changes.
    */
-  changesAfter(position: Position | undefined): Changes {
+  changesAfter(position: LedgerPosition | undefined): Changes {
     const end = this.runs.find(({ run }) => run === position?.run);
     return end && position ? this.log.after(Math.min(position.sequence, end.sequence)) : this.log.all();
   }
 
-  cursorAt(name: MemberName): Position | undefined {
+  cursorAt(name: MemberName): LedgerPosition | undefined {
     return this.cursors.get(name);
   }
 
-  moveCursor(name: MemberName, position: Position): void {
+  moveCursor(name: MemberName, position: LedgerPosition): void {
     this.cursors.set(name, position);
     const saved = this.saved.cursors.get(name);
-    if (saved?.run !== position.run || position.sequence - saved.sequence > MOST_UNSAVED_STEPS) this.save();
+    if (saved?.run !== position.run || position.sequence - saved.sequence > MAX_UNSAVED_CURSOR_STEPS)
+      this.save();
   }
 
   merge({ changes, passwords }: SharedLedger): void {
@@ -126,8 +127,8 @@ export class Ledger {
     this.passwords = mergePasswords(former, passwords);
     if (replacements.length === 0 && log.horizon === horizon && this.passwords === former) return;
     const sequence = position.sequence + Math.max(replacements.length, 1);
-    this.runs = [...this.runs.filter((end) => end.run !== run), { run, sequence }].slice(-MOST_RUNS);
-    this.account(replacements);
+    this.runs = [...this.runs.filter((end) => end.run !== run), { run, sequence }].slice(-MAX_RUNS);
+    this.updateDigest(replacements);
     this.save();
     this.onChange();
   }
@@ -135,9 +136,9 @@ export class Ledger {
   /** Adds changes that are later than all known ones. */
   record(added: readonly NewChange[]): void {
     const { horizon } = this.log;
-    const least = Math.max(Math.floor(this.platform.clock.nowMs()), horizon + 1);
+    const minVersion = Math.max(Math.floor(this.platform.clock.nowMs()), horizon + 1);
     const list = added.map(({ subject, words, overrides }): Change => {
-      const version = Math.max(least, (this.log.get(subject)?.version ?? 0) + 1);
+      const version = Math.max(minVersion, (this.log.get(subject)?.version ?? 0) + 1);
       return { subject, words, version, author: this.settings.self, overrides };
     });
     this.merge({ changes: { horizon, list, isPartial: true }, passwords: [] });
@@ -149,11 +150,11 @@ export class Ledger {
     this.record(added);
   }
 
-  notePasswords(passwords: readonly PasswordRecord[]): void {
+  recordPasswords(passwords: readonly PasswordRecord[]): void {
     this.merge({ changes: NO_CHANGES, passwords });
   }
 
-  noteInformed(): void {
+  markInformed(): void {
     if (this.isInformed) return;
     this.isInformed = true;
     this.save();
@@ -164,21 +165,21 @@ export class Ledger {
    * Purges the tombstones up to a version, which all members must already have. Without this a secret store that creates and deletes users
    * all day would make the ledger grow forever.
    */
-  forget(horizon: number, isNeeded: (subject: Subject) => boolean): void {
+  purgeTombstones(horizon: number, isNeeded: (subject: Subject) => boolean): void {
     const old = this.log.tombstonesUntil(horizon);
     const list = old.filter(({ subject, words }) => words !== null && isNeeded(subject));
     if (list.length < old.length) this.merge({ changes: { horizon, list, isPartial: true }, passwords: [] });
   }
 
-  private get state(): Saved {
+  private get state(): SavedState {
     const { position, passwords, files } = this;
     return { position, passwords, files, cursors: new Map(this.cursors) };
   }
 
-  private account(replacements: readonly Replacement[]): void {
+  private updateDigest(replacements: readonly Replacement[]): void {
     for (const { subject, before, after } of replacements) {
       this.checksum ^= this.hashOf(before) ^ this.hashOf(after);
-      const { kind, name } = partsOf(subject);
+      const { kind, name } = parseSubject(subject);
       if (kind !== 'setting') continue;
       if (after?.words) this.settingNames.add(name);
       else this.settingNames.delete(name);
@@ -208,14 +209,14 @@ export class Ledger {
       this.writer = 'idle';
     };
     const cursors = [...state.cursors];
-    const news = file.mayAppend ? this.log.after(saved.position.sequence) : null;
-    if (news?.isPartial !== true)
+    const delta = file.mayAppend ? this.log.after(saved.position.sequence) : null;
+    if (delta?.isPartial !== true)
       return file.rewrite(
         { changes: { runs, ...this.log.snapshot() }, isInformed, passwords, files, cursors },
         done,
       );
     const line = {
-      changes: { runs: [state.position], ...news },
+      changes: { runs: [state.position], ...delta },
       isInformed,
       passwords: passwords === saved.passwords ? undefined : passwords,
       files: files === saved.files ? undefined : files,

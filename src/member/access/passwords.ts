@@ -11,18 +11,18 @@ import type { GroupView } from '../decisions/group-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { hasReached, type Deadlines } from '../model/schedule.js';
+import { hasReached, type Deadlines } from '../model/reconcile-scheduler.js';
 import type { AccessSettings } from '../model/settings.js';
 import type { PasswordRecord } from '../model/shared-ledger.js';
 import { passwordHash, passwordLogin, passwordToken, type PasswordLogin } from '../model/users.js';
-import { PASSWORD_GRACE_MS, PROPAGATION_MS, ROTATION_MS } from '../times.js';
+import { PASSWORD_GRACE_MS, PROPAGATION_MS, ROTATION_MS } from '../timeouts.js';
 import type { Ledger } from './ledger.js';
 
 /** A hash that matches no password. It replaces an empty list of hashes, which would let everybody in. */
-const NOBODY = '0'.repeat(64);
+const UNMATCHABLE_HASH = '0'.repeat(64);
 
 /** The digests of the passwords in this member's settings, in the same order. */
-interface OwnDigests {
+interface LocalDigests {
   readonly passwords: readonly string[];
   readonly hashes: readonly string[];
   readonly verifiers: readonly string[];
@@ -32,17 +32,17 @@ interface OwnDigests {
 export class Passwords {
   /** Whether the group has accepted a password that only some members have for longer than a rotation takes. */
   areDisputed = false;
-  private readonly conditions: ConditionTimer<'disputed'>;
+  private readonly conditionTimer: ConditionTimer<'disputed'>;
   private readonly others = new Map<
     MemberName,
     { readonly hashes: readonly string[]; readonly verifiers: readonly string[]; silentSinceMs?: number }
   >();
-  private digests: OwnDigests | null = null;
-  private formerOwnHashes: readonly string[];
+  private digests: LocalDigests | null = null;
+  private previousLocalHashes: readonly string[];
   /** The passwords that were in this member's settings while the group used them, by hash and version. */
-  private readonly onceOwn = new Set<string>();
+  private readonly formerlyLocal = new Set<string>();
   /** Since when no member has had a password, by its hash and version. */
-  private readonly missedSinceMs = new Map<string, number>();
+  private readonly unusedSinceMs = new Map<string, number>();
 
   /** @param ledger null for a sidecar proxy */
   constructor(
@@ -51,32 +51,32 @@ export class Passwords {
     private readonly ledger: Ledger | null,
     private readonly deadlines: Deadlines = platform.clock,
   ) {
-    this.formerOwnHashes = this.ownHashes;
-    this.conditions = new ConditionTimer(deadlines);
+    this.previousLocalHashes = this.localHashes;
+    this.conditionTimer = new ConditionTimer(deadlines);
   }
 
-  get ownHashes(): readonly string[] {
-    return this.own.hashes;
+  get localHashes(): readonly string[] {
+    return this.localDigests.hashes;
   }
 
-  get ownVerifiers(): readonly string[] {
-    return this.own.verifiers;
+  get localVerifiers(): readonly string[] {
+    return this.localDigests.verifiers;
   }
 
   get acceptedHashes(): string[] {
-    const held = this.heldHashes;
-    const accepted = held.filter((hash) => !this.isGivenUp(hash));
-    if (accepted.length > 0 || held.length === 0) return accepted;
-    const inUse = this.records.filter(({ hash }) => !this.isGivenUp(hash)).map(({ hash }) => hash);
-    return inUse.length > 0 ? inUse : [NOBODY];
+    const configured = this.configuredHashes;
+    const accepted = configured.filter((hash) => !this.isRetired(hash));
+    if (accepted.length > 0 || configured.length === 0) return accepted;
+    const inUse = this.records.filter(({ hash }) => !this.isRetired(hash)).map(({ hash }) => hash);
+    return inUse.length > 0 ? inUse : [UNMATCHABLE_HASH];
   }
 
-  get hasGivenUpPassword(): boolean {
-    return this.ownHashes.some((hash) => this.isGivenUp(hash));
+  get hasRetiredPassword(): boolean {
+    return this.localHashes.some((hash) => this.isRetired(hash));
   }
 
-  get ownLogin(): PasswordLogin {
-    return this.own.login;
+  get localLogin(): PasswordLogin {
+    return this.localDigests.login;
   }
 
   /** How often the group has retired a password. */
@@ -89,9 +89,9 @@ export class Passwords {
     const { hash } = this.platform;
     const { acceptedHashes } = this;
     // Comparing digests is safe against timing attacks on the proof or the token.
-    const shown = passwordProofs.map((proof) => hash.sha256Hex(proof));
-    const isProved = [this.own, ...this.others.values()].some(({ hashes, verifiers }) =>
-      verifiers.some((verifier, at) => shown.includes(verifier) && acceptedHashes.includes(hashes[at])),
+    const proofHashes = passwordProofs.map((proof) => hash.sha256Hex(proof));
+    const isProved = [this.localDigests, ...this.others.values()].some(({ hashes, verifiers }) =>
+      verifiers.some((verifier, at) => proofHashes.includes(verifier) && acceptedHashes.includes(hashes[at])),
     );
     if (isProved || (needsProof && acceptedHashes.length > 0)) return isProved;
     const accepted = this.tokensOf(acceptedHashes).map((token) => hash.sha256Hex(token));
@@ -108,53 +108,53 @@ export class Passwords {
       if (hasReached(this.deadlines, (other.silentSinceMs ??= nowMs) + PASSWORD_GRACE_MS))
         this.others.delete(name);
     }
-    this.ledger?.notePasswords(this.newRecords(groupView, nowMs));
+    this.ledger?.recordPasswords(this.newRecords(groupView, nowMs));
     const { all } = groupView;
-    const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isGivenUp(hash));
+    const inUse = all.flatMap(({ passwordHashes }) => passwordHashes).filter((hash) => !this.isRetired(hash));
     // A member that still has a retired password is reported separately, so it is ignored here.
     const differ = all.some(
       ({ passwordHashes, access }) =>
         access?.hasOldPassword !== true && inUse.some((hash) => !passwordHashes.includes(hash)),
     );
-    this.areDisputed = this.conditions.hasHeld('disputed', differ, ROTATION_MS);
+    this.areDisputed = this.conditionTimer.hasHeld('disputed', differ, ROTATION_MS);
   }
 
   private newRecords(groupView: GroupView, nowMs: number): PasswordRecord[] {
-    const { records, heldHashes, ownHashes, formerOwnHashes } = this;
+    const { records, configuredHashes, localHashes, previousLocalHashes } = this;
     const { names } = groupView.list;
-    this.formerOwnHashes = ownHashes;
+    this.previousLocalHashes = localHashes;
     const listed = names.flatMap((name): Report | [] => groupView.reportOf(name) ?? []);
-    const returns = (hash: string): boolean =>
-      (ownHashes.includes(hash) && !formerOwnHashes.includes(hash)) ||
+    const isReinstated = (hash: string): boolean =>
+      (localHashes.includes(hash) && !previousLocalHashes.includes(hash)) ||
       listed.filter(({ passwordHashes }) => passwordHashes.includes(hash)).length >= majorityOf(names.length);
     const isDropped = ({ hash, version }: PasswordRecord): boolean => {
       const key = `${hash} ${version}`;
-      if (ownHashes.includes(hash)) this.onceOwn.add(key);
-      const wasOwn = this.onceOwn.has(key);
-      const isHeld = wasOwn
-        ? ownHashes.includes(hash) ||
+      if (localHashes.includes(hash)) this.formerlyLocal.add(key);
+      const wasLocal = this.formerlyLocal.has(key);
+      const isConfigured = wasLocal
+        ? localHashes.includes(hash) ||
           groupView.others.some(({ passwordHashes }) => passwordHashes.includes(hash))
-        : heldHashes.includes(hash);
-      if (isHeld || !groupView.hasMajority || !groupView.hasAskedAll) {
-        this.missedSinceMs.delete(key);
+        : configuredHashes.includes(hash);
+      if (isConfigured || !groupView.hasMajority || !groupView.hasProbedAll) {
+        this.unusedSinceMs.delete(key);
         return false;
       }
-      if (!this.missedSinceMs.has(key)) this.missedSinceMs.set(key, nowMs);
+      if (!this.unusedSinceMs.has(key)) this.unusedSinceMs.set(key, nowMs);
       // The ledger entry of a new or reinstated password can arrive before the report of the member that has it.
-      return wasOwn || hasReached(this.deadlines, (this.missedSinceMs.get(key) ?? nowMs) + PROPAGATION_MS);
+      return wasLocal || hasReached(this.deadlines, (this.unusedSinceMs.get(key) ?? nowMs) + PROPAGATION_MS);
     };
     return [
-      ...ownHashes
+      ...localHashes
         .filter((hash) => !records.some((each) => each.hash === hash))
         .map((hash) => ({ hash, version: 1 })),
       ...records
-        .filter((record) => (this.isGivenUp(record.hash) ? returns(record.hash) : isDropped(record)))
+        .filter((record) => (this.isRetired(record.hash) ? isReinstated(record.hash) : isDropped(record)))
         .map(({ hash, version }) => ({ hash, version: version + 1 })),
     ];
   }
 
   /** The digests of this member's passwords. They are cached, because each reconciliation needs them several times. */
-  private get own(): OwnDigests {
+  private get localDigests(): LocalDigests {
     const { digests } = this;
     const passwords = this.settings.passwords();
     if (
@@ -177,13 +177,13 @@ export class Passwords {
   }
 
   /** The passwords in the settings of the members. */
-  private get heldHashes(): string[] {
+  private get configuredHashes(): string[] {
     return [
-      ...new Set([...this.ownHashes, ...[...this.others.values()].flatMap(({ hashes }) => hashes)]),
+      ...new Set([...this.localHashes, ...[...this.others.values()].flatMap(({ hashes }) => hashes)]),
     ].sort();
   }
 
-  private isGivenUp(hash: string): boolean {
+  private isRetired(hash: string): boolean {
     return this.records.some((record) => record.hash === hash && record.version % 2 === 0);
   }
 

@@ -3,13 +3,13 @@
  * members, and the servers apply that user's rules to its own commands. So it holds no secret that outlasts the user.
  */
 import { subjectOf, type Assignment } from '../../instance/administration/changes.js';
-import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { Keyring } from '../model/keyring.js';
 import type { Report } from '../model/report.js';
 import type { UserLogin } from '../model/users.js';
-import type { PeerAnswer } from '../peers/protocol.js';
+import type { PeerResponse } from '../peers/protocol.js';
 import { loginRules } from './file-users.js';
 import type { Ledger } from './ledger.js';
 
@@ -22,7 +22,7 @@ export function isGroupUser(
   fileUsers: readonly Assignment[],
   { username, password }: UserLogin,
 ): boolean {
-  if (username === DEFAULT_USER || username.startsWith(OWN_USER_PREFIX)) return false;
+  if (username === DEFAULT_USER || username.startsWith(INTERNAL_USER_PREFIX)) return false;
   const subject = subjectOf('user', username);
   const inFile = fileUsers.find(([each]) => each === subject)?.[1];
   const rules = loginRules(changes.get(subject)?.words ?? inFile ?? []);
@@ -30,7 +30,7 @@ export function isGroupUser(
 }
 
 /** Reduces a response to the topology, for a proxy that has logged in as an ACL user. The remaining keyring only identifies the group. */
-export function withoutSecrets({ report, stamp, routing }: PeerAnswer, { origin }: Keyring): PeerAnswer {
+export function withoutSecrets({ report, stamp, routing }: PeerResponse, { origin }: Keyring): PeerResponse {
   return {
     report: topologyIn(report),
     stamp,

@@ -12,29 +12,29 @@ import type { Report, ServerReport } from '../model/report.js';
 export type Quorum = readonly MemberName[];
 
 /** The members to query for changes: those of the local shard. A spare of a cluster has no shard, and queries the first one. */
-export function ownQuorum({ shard, groupView }: LocalView): Quorum {
+export function localQuorum({ shard, groupView }: LocalView): Quorum {
   return shard.members.length > 0 ? shard.members : groupView.shards[0].members;
 }
 
 /** The reports of this member, and of the members that have responded in this round of requests or a later one. */
-export function heardIn({ own, others, contacts }: GroupView, round: number): Report[] {
-  return [own, ...others.filter(({ name }) => (contacts.get(name)?.round ?? 0) >= round)];
+export function respondersIn({ localMember, others, contacts }: GroupView, round: number): Report[] {
+  return [localMember, ...others.filter(({ name }) => (contacts.get(name)?.round ?? 0) >= round)];
 }
 
 /** Whether the request of this round to each of these members has either got a response or failed. */
-export function hasTried({ own, contacts }: GroupView, names: Quorum, round: number): boolean {
-  return names.every((name) => name === own.name || (contacts.get(name)?.round ?? 0) >= round);
+export function hasTried({ localMember, contacts }: GroupView, names: Quorum, round: number): boolean {
+  return names.every((name) => name === localMember.name || (contacts.get(name)?.round ?? 0) >= round);
 }
 
 /** Whether the ledgers of these members together have all acknowledged changes. */
-export function hasAllChanges(quorum: Quorum, heard: readonly Report[]): boolean {
-  const reports = heard.filter(({ name }) => quorum.includes(name));
+export function hasAllChanges(quorum: Quorum, responders: readonly Report[]): boolean {
+  const reports = responders.filter(({ name }) => quorum.includes(name));
   const informed = reports.filter(({ access }) => access?.isInformed !== false);
   return reports.length === quorum.length || informed.length >= majorityOf(quorum.length);
 }
 
 /** The writable masters whose access gates are open, so that they have all acknowledged changes. */
-export function openMasters({ shards }: GroupView): ServerReport[] {
+export function mastersWithOpenGate({ shards }: GroupView): ServerReport[] {
   return shards.flatMap(({ master, isWritable }) =>
     isWritable && master?.isInDoubt === false ? master : [],
   );
@@ -46,9 +46,9 @@ export function openMasters({ shards }: GroupView): ServerReport[] {
  */
 export function hasSilentReplica(
   quorum: Quorum,
-  heard: readonly Report[],
+  responders: readonly Report[],
   replicas: readonly MemberName[],
 ): boolean {
-  const silent = quorum.filter((name) => !heard.some((report) => report.name === name));
+  const silent = quorum.filter((name) => !responders.some((report) => report.name === name));
   return silent.length >= majorityOf(quorum.length) && silent.some((name) => replicas.includes(name));
 }

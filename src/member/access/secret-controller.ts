@@ -5,52 +5,52 @@ import { isVersion6 } from '../../failover/protocol-version.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import { mayHaveVote } from '../decisions/departure.js';
 import type { GroupView } from '../decisions/group-view.js';
-import type { Folder } from '../directory/folder.js';
+import type { MemberDirectory } from '../directory/member-directory.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import type { Contacts } from '../model/contact.js';
+import type { Contacts } from '../model/peer-contact.js';
 import { isLater, nextStep, renewed, stampOf, type Keyring } from '../model/keyring.js';
 import { hostsIn } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Deadlines } from '../model/schedule.js';
-import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../times.js';
+import type { Deadlines } from '../model/reconcile-scheduler.js';
+import { PROPAGATION_MS, SECRET_STEP_TIMEOUT_MS } from '../timeouts.js';
 
 export class SecretController {
-  private readonly conditions: ConditionTimer<'majority'>;
+  private readonly conditionTimer: ConditionTimer<'majority'>;
 
   constructor(
     private readonly platform: Platform,
-    private readonly folder: Folder,
+    private readonly memberDirectory: MemberDirectory,
     private readonly log: Logger,
     deadlines: Deadlines,
   ) {
-    this.conditions = new ConditionTimer(deadlines);
+    this.conditionTimer = new ConditionTimer(deadlines);
   }
 
   /** Adopts the latest keyring of the other members. Returns true if the local one was out of date. */
   adopt(contacts: Contacts): boolean {
-    const own = this.folder.keyring;
-    let latest = own;
+    const localKeyring = this.memberDirectory.keyring;
+    let latest = localKeyring;
     for (const contact of contacts.values()) {
       const offered = contact.kind === 'answered' ? contact.keyring : undefined;
       if (offered !== undefined && isLater(offered, latest)) latest = offered;
     }
-    if (latest !== own) this.save(latest, () => undefined);
-    return latest !== own;
+    if (latest !== localKeyring) this.save(latest, () => undefined);
+    return latest !== localKeyring;
   }
 
   /** @param retirements how often the group has retired a password */
   reconcile(groupView: GroupView, retirements: number): void {
-    const { keyring } = this.folder;
+    const { keyring } = this.memberDirectory;
     if (keyring.step !== 'settled') {
       if (this.isApplied(groupView, keyring)) this.save(nextStep(keyring), () => undefined);
-    } else if (retirements > (keyring.retirements ?? -1) && leadsRetirements(groupView)) {
+    } else if (retirements > (keyring.retirements ?? -1) && handlesRetirements(groupView)) {
       this.followRetirements(groupView, keyring, retirements);
     } else this.followList(groupView, keyring);
   }
 
   /** `vedette group rotate-secret`. The callback gets the reason for a refusal, or null when the rotation has started. */
   rotate(groupView: GroupView, done: (refusal: string | null) => void): void {
-    const { keyring } = this.folder;
+    const { keyring } = this.memberDirectory;
     if (!groupView.hasMajority) return done('most members do not answer');
     if (keyring.step !== 'settled') return done('the secret is changing already; try again');
     this.log.notice("Rotating the members' secret.");
@@ -78,7 +78,7 @@ export class SecretController {
    */
   private followList(groupView: GroupView, keyring: Keyring): void {
     const names = membersIn(groupView);
-    if (names[0] !== groupView.own.name || names.join() === keyring.names.join()) return;
+    if (names[0] !== groupView.localMember.name || names.join() === keyring.names.join()) return;
     const agreed = groupView.agreementOn(groupView.list);
     const left = keyring.names.filter((name) => !names.includes(name));
     const isDue =
@@ -95,22 +95,22 @@ export class SecretController {
 
   private isApplied(groupView: GroupView, keyring: Keyring): boolean {
     const stamp = stampOf(this.platform.hash, keyring);
-    const answering = keyring.names.flatMap((name) => groupView.reportOf(name) ?? []);
-    const count = answering.filter(({ access }) => access?.appliedKeyring === stamp).length;
+    const responding = keyring.names.flatMap((name) => groupView.reportOf(name) ?? []);
+    const count = responding.filter(({ access }) => access?.appliedKeyring === stamp).length;
     // The rotation continues without a member that does not apply a step, which catches up later. After the switch it waits until the
     // sidecars have learned the new secret.
     const waitMs =
-      count < answering.length ? SECRET_STEP_TIMEOUT_MS : keyring.step === 'switched' ? PROPAGATION_MS : 0;
-    return this.conditions.isDue(
+      count < responding.length ? SECRET_STEP_TIMEOUT_MS : keyring.step === 'switched' ? PROPAGATION_MS : 0;
+    return this.conditionTimer.isDue(
       'majority',
-      groupView.hasAskedAll && count >= majorityOf(keyring.names.length),
+      groupView.hasProbedAll && count >= majorityOf(keyring.names.length),
       waitMs,
     );
   }
 
   private save(keyring: Keyring, then: () => void): void {
-    const isLast = keyring.step === 'settled' && this.folder.keyring.step !== 'settled';
-    this.folder.save({ secret: keyring.secret, keyring }, () => {
+    const isLast = keyring.step === 'settled' && this.memberDirectory.keyring.step !== 'settled';
+    this.memberDirectory.save({ secret: keyring.secret, keyring }, () => {
       if (isLast) this.log.notice("Rotated the members' secret. The previous one is no longer accepted.");
       then();
     });
@@ -121,10 +121,10 @@ export class SecretController {
  * Whether this member rotates the secret after a retirement: the first listed running member does. All members must have protocol version
  * 7, because version 6 would give the new secret to anybody who has the old one.
  */
-function leadsRetirements(groupView: GroupView): boolean {
-  const { own, all, hasMajority, hasAskedAll } = groupView;
+function handlesRetirements(groupView: GroupView): boolean {
+  const { localMember, all, hasMajority, hasProbedAll } = groupView;
   const first = membersIn(groupView).find((name) => groupView.reportOf(name)?.phase === 'running');
-  return first === own.name && hasMajority && hasAskedAll && !all.some(isVersion6);
+  return first === localMember.name && hasMajority && hasProbedAll && !all.some(isVersion6);
 }
 
 /** The listed members, plus the members of a shard that is being removed, because they still have data to transfer. */

@@ -1,5 +1,5 @@
 /**
- * Exchanges users and settings with the member's local server (instance/administration/protocol.ts). Only one instruction is in flight at a
+ * Exchanges users and settings with the member's local server (instance/administration/member-protocol.ts). Only one instruction is in flight at a
  * time.
  */
 import type { Assignment } from '../../instance/administration/changes.js';
@@ -8,10 +8,10 @@ import {
   statusShape,
   type Instruction,
   type ServerStatus,
-} from '../../instance/administration/protocol.js';
-import { parseJson } from '../../base/platform/json-shapes.js';
+} from '../../instance/administration/member-protocol.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
-import { askLeads } from '../components/lead-proof.js';
+import { checkLeadership } from '../components/leadership-check.js';
 import type { ServerProcess } from '../components/server-process.js';
 
 export class ServerLink {
@@ -48,23 +48,23 @@ export class ServerLink {
    * Sends an instruction if it has any content, or if the server's status may be outdated. If another instruction is in flight, `onChange`
    * is called after it instead.
    */
-  tell(instruction: Omit<Instruction, 'runId'>, onTold: () => void): void {
+  sendInstruction(instruction: Omit<Instruction, 'runId'>, onSent: () => void): void {
     const { run, status, state } = this;
     const hasContent = Object.values(instruction).some((value) => value !== undefined);
     if (run === 0 || (!this.isOutdated && !hasContent)) return;
     this.state = state === 'idle' ? 'telling' : 'telling-again';
     if (this.state === 'telling-again') return;
     this.isOutdated = false;
-    this.send({ runId: status?.runId ?? '', ...instruction }, (answer) => {
-      if (answer === null || run !== this.server.run || run !== this.run) return this.fail();
-      const isNews =
-        hasContent || this.state === 'telling-again' || JSON.stringify(answer) !== JSON.stringify(status);
+    this.send({ runId: status?.runId ?? '', ...instruction }, (response) => {
+      if (response === null || run !== this.server.run || run !== this.run) return this.fail();
+      const hasChanged =
+        hasContent || this.state === 'telling-again' || JSON.stringify(response) !== JSON.stringify(status);
       this.hasFailed = false;
-      this.status = answer;
-      if (answer.files !== undefined) this.files = [...answer.files, ...this.flagLines];
+      this.status = response;
+      if (response.files !== undefined) this.files = [...response.files, ...this.flagLines];
       this.state = 'idle';
-      onTold();
-      if (isNews) this.onChange();
+      onSent();
+      if (hasChanged) this.onChange();
     });
   }
 
@@ -72,12 +72,12 @@ export class ServerLink {
    * Validates assignments without applying them. The callback gets the server's error for each one, or null if the server does not respond.
    */
   check(trial: readonly Assignment[], callback: (problems: ServerStatus['problems'] | null) => void): void {
-    this.send({ runId: '', trial }, (answer) => callback(answer?.problems ?? null));
+    this.send({ runId: '', trial }, (response) => callback(response?.problems ?? null));
   }
 
-  askLeads(callback: (leads: boolean) => void): void {
+  checkLeadership(callback: (leads: boolean) => void): void {
     const connection = this.server.connect();
-    askLeads(connection, (leads) => {
+    checkLeadership(connection, (leads) => {
       connection.close();
       callback(leads);
     });
@@ -89,7 +89,7 @@ export class ServerLink {
   }
 
   private send(instruction: Instruction, callback: (status: ServerStatus | null) => void): void {
-    this.server.channel.ask(
+    this.server.channel.request(
       [MEMBER_COMMAND, 'TELL', bytesFromText(JSON.stringify(instruction))],
       (_error, reply) =>
         callback(typeof reply === 'string' ? parseJson(textFromBytes(reply), statusShape) : null),

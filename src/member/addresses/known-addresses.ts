@@ -7,11 +7,11 @@ import { Addresses, ADDRESSES_FILE } from '../../instance/launch/member-files.js
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
-import type { Contacts } from '../model/contact.js';
+import type { Contacts } from '../model/peer-contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import type { MemberSettings } from '../model/settings.js';
-import { RETRY_MS } from '../times.js';
+import { RETRY_MS } from '../timeouts.js';
 import { localHostOf } from './listening.js';
 
 export class KnownAddresses {
@@ -33,7 +33,7 @@ export class KnownAddresses {
   ) {
     this.addresses = Addresses.read(platform.disk, this.directory);
     this.savedText = this.addresses.text;
-    this.pointAtThisMachine();
+    this.mapSelfToLocalHost();
     platform.network.useAddressBook?.(this.addresses);
   }
 
@@ -42,44 +42,44 @@ export class KnownAddresses {
    * this machine.
    */
   get shared(): NonNullable<Report['addresses']> {
-    return [...this.addresses.byName].filter(([host]) => !this.ownNames.map(hostOf).includes(host));
+    return [...this.addresses.byName].filter(([host]) => !this.localNames.map(hostOf).includes(host));
   }
 
   /**
    * Resolves the names when a member has appeared or disappeared. Periodic lookups would keep a resolver process alive.
    * @param unlistedMembers new members that are not in the other members' lists yet
    */
-  follow(contacts: Contacts, visitors: readonly MemberName[] = []): void {
+  follow(contacts: Contacts, unlistedMembers: readonly MemberName[] = []): void {
     const { network, clock } = this.platform;
     const runs = [...contacts]
       .map(([name, contact]) => `${name} ${contact.kind === 'answered' ? contact.report.runId : ''}`)
-      .concat(visitors.filter((name) => !contacts.has(name)))
+      .concat(unlistedMembers.filter((name) => !contacts.has(name)))
       .join();
     if (runs === this.runs && clock.monotonicMs() < this.retryAtMs) return;
     this.runs = runs;
     this.retryAtMs = Infinity;
-    for (const host of new Set([...this.ownNames, ...contacts.keys(), ...visitors].map(hostOf))) {
+    for (const host of new Set([...this.localNames, ...contacts.keys(), ...unlistedMembers].map(hostOf))) {
       if (isNumericAddress(host)) continue;
       network.resolve(host, (error, _first, isLastKnown, found) => {
         if (error !== null || isLastKnown) this.retryLater();
-        if (error !== null) return this.borrow(host, contacts);
+        if (error !== null) return this.adoptFromPeers(host, contacts);
         // Last known addresses are stored too, because a slow DNS server always misses the timeout, and its results arrive only in that
         // form.
         const last = this.addresses.lastAddresses(host) ?? [];
         if (last.toSorted().join() !== found.toSorted().join()) this.addresses.byName.set(host, found);
-        this.pointAtThisMachine();
+        this.mapSelfToLocalHost();
         this.save();
       });
     }
     this.save();
   }
 
-  private get ownNames(): MemberName[] {
+  private get localNames(): MemberName[] {
     return this.settings === null ? [] : [this.settings.self];
   }
 
   /** Uses the addresses that another member has for a name, because a new member may never have resolved it. */
-  private borrow(host: string, contacts: Contacts): void {
+  private adoptFromPeers(host: string, contacts: Contacts): void {
     const [, found = []] =
       [...contacts.values()]
         .flatMap((contact) => (contact.kind === 'answered' ? contact.report.addresses : []))
@@ -90,7 +90,7 @@ export class KnownAddresses {
   }
 
   /** Lets the proxy and the dashboard reach their own member directly, if its name resolves to another local address or to a NAT. */
-  private pointAtThisMachine(): void {
+  private mapSelfToLocalHost(): void {
     const { addresses, settings } = this;
     if (settings === null) return;
     const { self, list, bindHost, otherBindHosts = [] } = settings;

@@ -15,7 +15,7 @@ const WILDCARDS = [
   { family: 6, wildcard: '::' },
 ] as const;
 
-export interface NameFacts {
+export interface NameResolution {
   /** The addresses that the member's name has on this machine. */
   readonly addresses: readonly string[];
   /** The subset of `addresses` on which this machine can listen. */
@@ -25,7 +25,7 @@ export interface NameFacts {
 }
 
 /** The addresses to listen on without `--bind`, IPv4 first. */
-export function hostsForName({ addresses, local, hasRemoteMember }: NameFacts): string[] {
+export function hostsForName({ addresses, local, hasRemoteMember }: NameResolution): string[] {
   // Debian maps a machine's own name to 127.0.1.1, and Fedora to a link-local address. Other members reach the machine at different
   // addresses, so it listens on all.
   if (hasRemoteMember && addresses.some((address) => isLoopbackHost(address) || isLinkLocal(address)))
@@ -34,9 +34,11 @@ export function hostsForName({ addresses, local, hasRemoteMember }: NameFacts): 
     const inFamily = addresses.filter(
       (address) => addressFamily(address) === family && !isLinkLocal(address),
     );
-    const own = inFamily.filter((address) => local.includes(address));
+    const bindable = inFamily.filter((address) => local.includes(address));
     // An address that is not on this machine belongs to a NAT, which may forward connections to any local address.
-    return own.length === 0 && inFamily.some((address) => !isLoopbackHost(address)) ? [wildcard] : own;
+    return bindable.length === 0 && inFamily.some((address) => !isLoopbackHost(address))
+      ? [wildcard]
+      : bindable;
   });
 }
 

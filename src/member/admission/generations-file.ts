@@ -4,7 +4,7 @@
  * a checksum, JSON and padding. A power failure can tear only the slot that is being written.
  */
 import * as v from 'valibot';
-import { count, hex, parseJson } from '../../base/platform/json-shapes.js';
+import { count, hex, parseJson } from '../../base/platform/json-schemas.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { textIn } from '../directory/server-files.js';

@@ -3,7 +3,7 @@
  * group.
  */
 import { formatAddress } from '../../client/address.js';
-import { asWord } from '../../base/resp/ascii.js';
+import { quoteArg } from '../../base/resp/ascii.js';
 import type { AdmissionFacts } from '../decisions/admission.js';
 import type { ServerFiles } from '../directory/server-files.js';
 import { isShardedLayout, type Layout, type ShardedLayout } from '../model/layout.js';
@@ -11,19 +11,19 @@ import { addressOf, nameAt, type MemberName, type PortKind } from '../model/memb
 import type { Group } from '../model/report.js';
 
 /** The host name given to a former member that has no successor. The domain never resolves. */
-const NOWHERE = 'separated.invalid';
+const UNRESOLVABLE_HOST = 'separated.invalid';
 const VOTER = /^([0-9a-f]{40})@(.*):(\d+)$/;
 const VOTER_PORTS: readonly PortKind[] = ['server', 'peers'];
 
 /** The new name for each name of the original group. */
 export type Renaming = (former: MemberName) => MemberName;
 
-export function renamingIn({ own, savedName, formerNames, contacts }: AdmissionFacts): Renaming {
-  const { names } = own.list;
-  const pairs = new Map([[savedName, own.name]]);
-  const silent = names.filter((name) => name !== own.name && contacts.get(name)?.kind !== 'answered');
+export function renamingIn({ localMember, savedName, formerNames, contacts }: AdmissionFacts): Renaming {
+  const { names } = localMember.list;
+  const pairs = new Map([[savedName, localMember.name]]);
+  const silent = names.filter((name) => name !== localMember.name && contacts.get(name)?.kind !== 'answered');
   for (const contact of contacts.values()) {
-    const { formerName, name } = contact.kind === 'answered' ? contact.report : own;
+    const { formerName, name } = contact.kind === 'answered' ? contact.report : localMember;
     if (formerName !== undefined && names.includes(name) && !pairs.has(formerName))
       pairs.set(formerName, name);
   }
@@ -35,7 +35,7 @@ export function renamingIn({ own, savedName, formerNames, contacts }: AdmissionF
     names.includes(former)
       ? former
       : (pairs.get(former) ??
-        (formatAddress({ ...addressOf(former, 'clients'), host: NOWHERE }) as MemberName));
+        (formatAddress({ ...addressOf(former, 'clients'), host: UNRESOLVABLE_HOST }) as MemberName));
 }
 
 export function renamedGroup(group: Group, rename: Renaming): Group {
@@ -74,28 +74,28 @@ function renamedShards(layout: ShardedLayout, rename: Renaming): ShardedLayout {
  * Removes the original group's addresses from a server's files. Idempotent, so it can be repeated after a crash.
  * @throws the system's error
  */
-export function forgetOriginal(folder: ServerFiles, rename: Renaming): void {
+export function forgetOriginal(files: ServerFiles, rename: Renaming): void {
   for (const kind of ['server', 'sentinel'] as const) {
-    const lines = folder
+    const lines = files
       .savedConfig(kind)
-      .flatMap((words) => renamedLine(words, rename)?.map(asWord).join(' ') ?? []);
-    folder.rewrite(folder.configPath(kind), () => `${lines.join('\n')}\n`);
+      .flatMap((args) => renamedLine(args, rename)?.map(quoteArg).join(' ') ?? []);
+    files.rewrite(files.configPath(kind), () => `${lines.join('\n')}\n`);
   }
-  folder.rewriteVotes((text) => renamedVoters(text, rename));
-  folder.rewrite(folder.nodesPath, withoutNodeAddresses);
+  files.rewriteVotes((text) => renamedVoters(text, rename));
+  files.rewrite(files.nodesPath, withoutNodeAddresses);
 }
 
 /** A configuration line with the new member names; null for a line that the component will learn again. */
-function renamedLine(words: readonly string[], rename: Renaming): readonly string[] | null {
-  const [first, option] = words;
+function renamedLine(args: readonly string[], rename: Renaming): readonly string[] | null {
+  const [first, option] = args;
   if (first === 'sentinel' && option.startsWith('known-')) return null;
   const at = first === 'replicaof' ? 1 : first === 'sentinel' && option === 'monitor' ? 3 : null;
-  if (at === null) return words;
+  if (at === null) return args;
   const { host, port } = addressOf(
-    rename(nameAt({ host: words[at], port: Number(words[at + 1]) }, 'server')),
+    rename(nameAt({ host: args[at], port: Number(args[at + 1]) }, 'server')),
     'server',
   );
-  return words.toSpliced(at, 2, host, String(port));
+  return args.toSpliced(at, 2, host, String(port));
 }
 
 function renamedVoters(text: string, rename: Renaming): string {
@@ -108,7 +108,10 @@ function renamedVoters(text: string, rename: Renaming): string {
     const renamed = VOTER_PORTS.map((kind) =>
       addressOf(rename(nameAt({ host, port: Number(port) }, kind)), kind),
     );
-    const address = renamed.find((each) => each.host !== NOWHERE) ?? { host: NOWHERE, port };
+    const address = renamed.find((each) => each.host !== UNRESOLVABLE_HOST) ?? {
+      host: UNRESOLVABLE_HOST,
+      port,
+    };
     return `${id}@${address.host}:${address.port}`;
   };
   try {

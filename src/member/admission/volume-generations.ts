@@ -10,8 +10,8 @@ import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/log/logger.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import type { Folder } from '../directory/folder.js';
-import type { Contacts } from '../model/contact.js';
+import type { MemberDirectory } from '../directory/member-directory.js';
+import type { Contacts } from '../model/peer-contact.js';
 import { GenerationsFile, type Generations } from './generations-file.js';
 
 const FILE = 'generations.txt';
@@ -21,14 +21,14 @@ const MAX_MEMBERS = 1000;
  * After a rollback the generation jumps by this much, because an absent peer may remember a later generation, which must not cause a second
  * alarm.
  */
-const UNKNOWN_GENERATIONS = 1_000_000_000;
+const GENERATION_JUMP = 1_000_000_000;
 
 export class VolumeGenerations {
   /**
    * The generation that heartbeats announce. It is 0 until this process has written the file, because an earlier process may not have
    * synced it.
    */
-  own = 0;
+  localGeneration = 0;
   /** The generations on disk. Null if the file is corrupt, which is not treated as a rollback. */
   private saved: Generations | null;
   private readonly known: Map<string, number>;
@@ -40,10 +40,10 @@ export class VolumeGenerations {
 
   constructor(
     platform: Pick<Platform, 'disk' | 'hash'>,
-    private readonly folder: Folder,
+    private readonly memberDirectory: MemberDirectory,
     private readonly log: Logger,
   ) {
-    this.file = new GenerationsFile(platform, join(dirname(folder.statePath), FILE));
+    this.file = new GenerationsFile(platform, join(dirname(memberDirectory.statePath), FILE));
     this.saved = this.read();
     this.known = new Map(Object.entries(this.saved ?? {}));
   }
@@ -55,7 +55,9 @@ export class VolumeGenerations {
 
   /** Whether a peer remembers a later generation of this volume than the volume itself has. */
   isRolledBack(contacts: Contacts): boolean {
-    return this.saved !== null && this.rememberedBy(contacts) > (this.saved[this.folder.state.id] ?? 0);
+    return (
+      this.saved !== null && this.rememberedBy(contacts) > (this.saved[this.memberDirectory.state.id] ?? 0)
+    );
   }
 
   /**
@@ -63,13 +65,16 @@ export class VolumeGenerations {
    * @throws the system's error
    */
   distrustFiles(contacts: Contacts): void {
-    const { folder } = this;
-    for (const files of [folder, ...(folder.state.shards ?? []).map((shard) => folder.filesOf(shard))])
+    const { memberDirectory } = this;
+    for (const files of [
+      memberDirectory,
+      ...(memberDirectory.state.shards ?? []).map((shard) => memberDirectory.filesOf(shard)),
+    ])
       files.markVotesAsCopied();
-    this.raise(folder.state.id, this.rememberedBy(contacts) + UNKNOWN_GENERATIONS);
+    this.raise(memberDirectory.state.id, this.rememberedBy(contacts) + GENERATION_JUMP);
     const generations = Object.fromEntries(this.known);
     this.file.writeSync(generations);
-    this.noteSaved(generations);
+    this.onSaved(generations);
     this.log.warning(
       'The data directory is older than this member has been, as after a rollback of its volume. Its data are treated as incomplete until it has caught up.',
     );
@@ -80,11 +85,11 @@ export class VolumeGenerations {
    * @param activity changes with the writes and votes of this member's servers; null while none of them takes part in a working shard
    */
   heartbeat(contacts: Contacts, activity: string | null): void {
-    const { id } = this.folder.state;
+    const { id } = this.memberDirectory.state;
     for (const contact of contacts.values())
       if (contact.kind === 'answered' && contact.report.id !== id)
         this.raise(contact.report.id, contact.generation ?? 0);
-    if (this.saved === null) this.raise(id, this.rememberedBy(contacts) + UNKNOWN_GENERATIONS);
+    if (this.saved === null) this.raise(id, this.rememberedBy(contacts) + GENERATION_JUMP);
     if (activity !== null && activity !== this.activity && !this.isRolledBack(contacts)) {
       this.activity = activity;
       this.raise(id, (this.known.get(id) ?? 0) + 1);
@@ -111,7 +116,7 @@ export class VolumeGenerations {
     known.delete(memberId);
     known.set(memberId, generation);
     if (known.size > MAX_MEMBERS)
-      known.delete([...known.keys()].find((id) => id !== this.folder.state.id) ?? '');
+      known.delete([...known.keys()].find((id) => id !== this.memberDirectory.state.id) ?? '');
     this.isDirty = true;
   }
 
@@ -122,15 +127,15 @@ export class VolumeGenerations {
     this.file.write(generations, (error) => {
       this.isWriting = false;
       this.isDirty ||= error !== null;
-      if (error === null) this.noteSaved(generations);
+      if (error === null) this.onSaved(generations);
       else if (!this.hasFailed) this.log.verbose(`Cannot write ${this.file.path}: ${systemErrorText(error)}`);
       this.hasFailed = error !== null;
     });
   }
 
-  private noteSaved(generations: Generations): void {
+  private onSaved(generations: Generations): void {
     this.saved = generations;
-    this.own = generations[this.folder.state.id] ?? 0;
+    this.localGeneration = generations[this.memberDirectory.state.id] ?? 0;
   }
 
   private read(): Generations | null {

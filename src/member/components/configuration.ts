@@ -6,8 +6,8 @@ import {
   isNumericAddress,
   isWildcard,
 } from '../../base/platform/numeric-address.js';
-import { asWord, bytesFromText } from '../../base/resp/ascii.js';
-import { DATASET_DIRECTIVE } from '../../instance/administration/served-dataset.js';
+import { quoteArg, bytesFromText } from '../../base/resp/ascii.js';
+import { DATASET_DIRECTIVE } from '../../instance/administration/managed-dataset.js';
 import { bindHostsOf } from '../addresses/listening.js';
 import {
   addressOf,
@@ -22,29 +22,29 @@ import {
 } from '../model/member-list.js';
 import { bufferLines, NO_EVICTION } from '../model/memory-budget.js';
 import type { MemberSettings } from '../model/settings.js';
-import type { Users } from '../model/users.js';
+import type { InternalUsers } from '../model/users.js';
 import {
   DEFAULT_BUSY_TIMEOUT_MS,
   ELECTION_MS,
   FAILOVER_MARGIN_MS,
-  LONGEST_WATCHDOG_PERIOD_MS,
-} from '../times.js';
+  MAX_WATCHDOG_PERIOD_MS,
+} from '../timeouts.js';
 
 export const MASTER_NAME = 'mymaster';
 
-export interface ConfigurationFacts {
+export interface ConfigurationInputs {
   readonly settings: MemberSettings;
-  readonly users: Users;
+  readonly users: InternalUsers;
   readonly passwordHashes: readonly string[];
   readonly datasetDirective: string;
 }
 
 export type ServerRole =
   | { readonly kind: 'member'; readonly master: MemberName | null; readonly acknowledgements: number }
-  | { readonly kind: 'node'; readonly admitsUnproven: boolean };
+  | { readonly kind: 'node'; readonly admitsUnauthenticated: boolean };
 
-export function serverLines(facts: ConfigurationFacts, role: ServerRole): string[] {
-  const { settings, users, passwordHashes } = facts;
+export function serverLines(inputs: ConfigurationInputs, role: ServerRole): string[] {
+  const { settings, users, passwordHashes } = inputs;
   const { config, memoryBudgetBytes, bufferBytes, zone } = settings;
   return [
     `maxmemory ${memoryBudgetBytes}`,
@@ -62,17 +62,17 @@ export function serverLines(facts: ConfigurationFacts, role: ServerRole): string
     ...(role.kind === 'node' ? ['cluster-require-full-coverage no'] : []),
     ...commonLines(settings),
     // The AOF's names are written out, so that the next start can compare them with those of `--config`.
-    `appenddirname ${word(dirname(config.manifestFile))}`,
-    `appendfilename ${word(config.oldLogFile)}`,
-    ...(config.path === null ? [] : [`include ${word(config.path)}`]),
+    `appenddirname ${quoted(dirname(config.manifestFile))}`,
+    `appendfilename ${quoted(config.legacyAofFile)}`,
+    ...(config.path === null ? [] : [`include ${quoted(config.path)}`]),
     ...listeningLines(settings),
     ...(settings.isOpenToClients === true ? ['protected-mode no'] : []),
     'appendonly yes',
-    `${DATASET_DIRECTIVE} ${word(facts.datasetDirective)}`,
-    ...(zone === '' ? [] : [`availability-zone ${word(zone)}`]),
+    `${DATASET_DIRECTIVE} ${quoted(inputs.datasetDirective)}`,
+    ...(zone === '' ? [] : [`availability-zone ${quoted(zone)}`]),
     ...users.lines(role.kind === 'node' ? 'node' : 'server', passwordHashes),
-    ...memberLines(facts),
-    ...roleLines(facts, role),
+    ...memberLines(inputs),
+    ...roleLines(inputs, role),
   ];
 }
 
@@ -86,7 +86,7 @@ function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): s
   // master.
   const holdsClients = list.names.length > (busyTimeoutMs > 0 ? 1 : 2);
   return [
-    `watchdog-period ${Math.min(LONGEST_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
+    `watchdog-period ${Math.min(MAX_WATCHDOG_PERIOD_MS, Math.ceil(downAfterMs / 4))}`,
     ...(holdsClients ? [`busy-reply-threshold ${limitMs + FAILOVER_MARGIN_MS}`] : []),
     ...(busyTimeoutMs > DEFAULT_BUSY_TIMEOUT_MS
       ? [`repl-timeout ${Math.ceil((2 * busyTimeoutMs) / 1000)}`]
@@ -94,7 +94,7 @@ function stallLines({ downAfterMs, busyTimeoutMs = 0, list }: MemberSettings): s
   ];
 }
 
-function memberLines({ settings, users }: ConfigurationFacts): string[] {
+function memberLines({ settings, users }: ConfigurationInputs): string[] {
   const { username, password } = users.loginOf('replica');
   return [
     `masteruser ${username}`,
@@ -107,7 +107,7 @@ function memberLines({ settings, users }: ConfigurationFacts): string[] {
   ];
 }
 
-function roleLines({ settings, users }: ConfigurationFacts, role: ServerRole): string[] {
+function roleLines({ settings, users }: ConfigurationInputs, role: ServerRole): string[] {
   if (role.kind === 'member') {
     const master = role.master === null ? [] : [`replicaof ${hostAndPort(role.master, 'server')}`];
     const peers = dataMembers(settings.list).filter((name) => name !== settings.self);
@@ -133,7 +133,7 @@ function roleLines({ settings, users }: ConfigurationFacts, role: ServerRole): s
     'cluster-enabled yes',
     'cluster-shard-elections yes',
     `cluster-bus-secrets ${users.busSecrets}`,
-    `cluster-bus-secrets-optional ${role.admitsUnproven ? 'yes' : 'no'}`,
+    `cluster-bus-secrets-optional ${role.admitsUnauthenticated ? 'yes' : 'no'}`,
     ...(settings.shard === undefined ? [] : [`cluster-port ${port + SHARD_BUS_OFFSET}`]),
     'databases 1',
     'min-replicas-to-acknowledge 1',
@@ -153,7 +153,7 @@ function roleLines({ settings, users }: ConfigurationFacts, role: ServerRole): s
 }
 
 /** The configuration of the Sentinel port, which has the users and settings of a sentinel. The member process listens on that port. */
-export function sentinelPortLines({ settings, users, passwordHashes }: ConfigurationFacts): string[] {
+export function sentinelPortLines({ settings, users, passwordHashes }: ConfigurationInputs): string[] {
   const { port } = addressOf(settings.self, 'sentinel');
   return [
     ...commonLines(settings),
@@ -191,7 +191,7 @@ function listeningLines(settings: MemberSettings): string[] {
   const { port } = serverAddress(self, settings);
   const lines = [
     `bind ${bindHostsOf(settings).join(' ')}`,
-    `dir ${word(directory)}`,
+    `dir ${quoted(directory)}`,
     ...(logFormat === 'json' ? ['log-format json'] : []),
   ];
   if (tlsFiles === null) return [...lines, `port ${port}`];
@@ -199,9 +199,9 @@ function listeningLines(settings: MemberSettings): string[] {
     ...lines,
     'port 0',
     `tls-port ${port}`,
-    `tls-cert-file ${word(tlsFiles.certificate)}`,
-    `tls-key-file ${word(tlsFiles.key)}`,
-    `tls-ca-cert-file ${word(tlsFiles.authority)}`,
+    `tls-cert-file ${quoted(tlsFiles.certificate)}`,
+    `tls-key-file ${quoted(tlsFiles.key)}`,
+    `tls-ca-cert-file ${quoted(tlsFiles.caCertificate)}`,
     'tls-replication yes',
   ];
 }
@@ -211,6 +211,6 @@ function hostAndPort(name: MemberName, kind: PortKind): string {
   return `${host} ${port}`;
 }
 
-function word(text: string): string {
-  return asWord(bytesFromText(text));
+function quoted(text: string): string {
+  return quoteArg(bytesFromText(text));
 }

@@ -1,11 +1,11 @@
 /** The proxy of a member. It runs in the member's own process. */
 import type { HostAndPort } from '../../client/address.js';
-import { shareOfGroup } from '../../instance/administration/guards.js';
+import { groupWideShare } from '../../instance/administration/command-guards.js';
 import type { ProxyError } from '../../proxy/errors.js';
 import { Proxy } from '../../proxy/proxy.js';
 import { textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
 import { listeningOnAll } from '../addresses/listening.js';
-import { Detours } from '../detours/detours.js';
+import { DetourNetwork } from '../detours/detours.js';
 import { ServeError } from '../model/errors.js';
 import { hostsIn, shardedLayoutOf, shardName } from '../model/layout.js';
 import {
@@ -21,13 +21,13 @@ import { UNLIMITED_PROCESS } from '../model/process-limits.js';
 import type { Group } from '../model/report.js';
 import type { Routing } from '../model/routing.js';
 import type { AccessSettings, MemberSettings, ProxyMachine } from '../model/settings.js';
-import type { ProxyLogins, Users } from '../model/users.js';
-import { COMMAND_TIMEOUT_MS } from '../times.js';
+import type { ProxyLogins, InternalUsers } from '../model/users.js';
+import { COMMAND_TIMEOUT_MS } from '../timeouts.js';
 import { MASTER_NAME } from './configuration.js';
 
 class GroupProxy extends Proxy {
   constructor(
-    private readonly detours: Detours,
+    private readonly detours: DetourNetwork,
     ...args: ConstructorParameters<typeof Proxy>
   ) {
     super(...args);
@@ -43,12 +43,12 @@ export function startGroupProxy(
   machine: ProxyMachine,
   settings: MemberSettings,
   group: Group,
-  users: Users,
+  users: InternalUsers,
   onFailure: (error: ServeError) => void,
 ): Proxy {
   const proxy = createGroupProxy(machine, settings, settings.self, users, 'member');
   if (isSharded(settings.list)) proxy.useCluster(clusterSeeds(settings.list, group));
-  proxy.start(failuresTo(onFailure));
+  proxy.start(listenErrorHandler(onFailure));
   return proxy;
 }
 
@@ -66,7 +66,9 @@ export function clusterSeeds(list: MemberList, group: Group): HostAndPort[] {
 }
 
 /** The callback for the opening of a proxy's ports. */
-export function failuresTo(onFailure: (error: ServeError) => void): (error: ProxyError | null) => void {
+export function listenErrorHandler(
+  onFailure: (error: ServeError) => void,
+): (error: ProxyError | null) => void {
   return (error) => {
     if (error?.code === 'CANNOT_LISTEN') onFailure(new ServeError('PORT_IN_USE', error.message));
   };
@@ -99,7 +101,7 @@ export function createGroupProxy(
     members()
       .filter((name) => !list.witnesses.includes(name))
       .map((name) => addressOf(name, 'server'));
-  const detours = new Detours({
+  const detours = new DetourNetwork({
     platform: machine.platform,
     network: listeningOnAll(machine.network, { bindHost, otherBindHosts }),
     users,
@@ -111,7 +113,7 @@ export function createGroupProxy(
     { ...machine.platform, network: detours },
     {
       sentinels: names.map((name) => addressOf(name, 'sentinel')),
-      isToldMaster: true,
+      isMasterExternal: true,
       // The members' proxy password derives from the group's secret, so a successful login proves that a server belongs to the group.
       isLoginExclusive: aclUser === undefined,
       mayBeDormant: owner === 'member' && isSharded(list),
@@ -135,8 +137,8 @@ export function createGroupProxy(
       // Limits the shutdown, because commands in flight never get a master when all members stop together.
       shutdownTimeoutMs: COMMAND_TIMEOUT_MS,
       // The members replicate changes of group-wide users and settings. A per-machine directive is still sent to each node.
-      isSpreadByNodes: (args) =>
-        shareOfGroup(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
+      isPropagatedByNodes: (args) =>
+        groupWideShare(toLowerAscii(args.slice(0, 2).join('|')), () => args.slice(2)) === 'all',
       renewLogin: (login) => users.renewedLogin(login),
       // Protected mode is not needed, because a group without a password listens only on loopback, and any other group is open to clients
       // only on request.
@@ -148,11 +150,11 @@ export function createGroupProxy(
 }
 
 /** Notifies the proxy of stalled and busy servers, because a stuck server cannot report its running command itself. */
-export function tellSlowServers(proxy: Proxy | null, servers: Routing['slowServers']): void {
+export function notifySlowServers(proxy: Proxy | null, servers: Routing['slowServers']): void {
   for (const { name, nodeId, stall, isBusy } of servers) {
     const address = nodeId === undefined ? addressOf(name, 'server') : proxy?.addressOfNode(nodeId);
     if (address === undefined) continue;
-    if (stall !== undefined) proxy?.noteStall(address, stall);
-    if (isBusy) proxy?.noteBusy(address);
+    if (stall !== undefined) proxy?.onStall(address, stall);
+    if (isBusy) proxy?.onServerBusy(address);
   }
 }

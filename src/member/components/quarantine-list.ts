@@ -2,11 +2,11 @@
  * The commands that have stalled this member's server for too long. The member's report carries them to all servers, which refuse them
  * until they expire.
  */
-import type { QuarantinedCall } from '../../instance/administration/protocol.js';
+import type { QuarantinedCall } from '../../instance/administration/member-protocol.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
-import { hasReached, type Deadlines } from '../model/schedule.js';
+import { hasReached, type Deadlines } from '../model/reconcile-scheduler.js';
 import type { MemberSettings } from '../model/settings.js';
-import { MIN_QUARANTINE_MS } from '../times.js';
+import { MIN_QUARANTINE_MS } from '../timeouts.js';
 
 /** A quarantine lasts this many times the timeout, so a client that retries forever blocks the group for at most a tenth of the time. */
 const DURATION_FACTOR = 10;

@@ -1,17 +1,21 @@
-/** The persistent connection from a member to its local server (instance/administration/protocol.ts). */
-import type { AnswerCallback, ClientConnection } from '../../client/connection.js';
+/** The persistent connection from a member to its local server (instance/administration/member-protocol.ts). */
+import type { ResponseCallback, ClientConnection } from '../../client/connection.js';
 import type { Reply } from '../../client/reply.js';
-import { changeNotice, SERVER_TOPICS, type ServerTopic } from '../../instance/administration/protocol.js';
+import {
+  changeNotice,
+  SERVER_TOPICS,
+  type ServerTopic,
+} from '../../instance/administration/member-protocol.js';
 
 export class ServerChannel {
   /** Called when the server pushes a change notice for a topic. A closed connection is treated as a change of the view. */
   readonly listeners: Partial<Record<ServerTopic, () => void>> = {};
   private connection: ClientConnection | null = null;
 
-  constructor(private readonly connect: (takesPush: (reply: Reply) => boolean) => ClientConnection) {}
+  constructor(private readonly connect: (handlesPush: (reply: Reply) => boolean) => ClientConnection) {}
 
   /** Sends a command. It must be one that never blocks at the server, because reads of the view would queue behind it. */
-  ask(command: readonly string[], callback: AnswerCallback): void {
+  request(command: readonly string[], callback: ResponseCallback): void {
     if (this.connection?.isClosed !== false) this.connection = this.open();
     this.connection.ask(command, callback);
   }

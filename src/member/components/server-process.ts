@@ -3,7 +3,7 @@
  * exit.
  */
 import { ClientConnection, type ConnectionOptions } from '../../client/connection.js';
-import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/protocol.js';
+import { MEMBER_COMMAND, SERVER_IDLE } from '../../instance/administration/member-protocol.js';
 import type { Credentials } from '../../client/credentials.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -13,13 +13,13 @@ import { progressIn } from '../model/progress.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { localHostOf } from '../addresses/listening.js';
-import type { Folder } from '../directory/folder.js';
+import type { MemberDirectory } from '../directory/member-directory.js';
 import type { ServerFiles } from '../directory/server-files.js';
 import { ServeError } from '../model/errors.js';
 import { serverAddress } from '../model/member-list.js';
-import type { Deadlines } from '../model/schedule.js';
+import type { Deadlines } from '../model/reconcile-scheduler.js';
 import type { Machine, MemberSettings, RunningProcess } from '../model/settings.js';
-import type { Users } from '../model/users.js';
+import type { InternalUsers } from '../model/users.js';
 import {
   COMMAND_TIMEOUT_MS,
   CRASH_BACKOFF_MS,
@@ -29,30 +29,30 @@ import {
   RETRY_MS,
   SERVER_RETRY_MS,
   STOP_LIMIT_MS,
-} from '../times.js';
+} from '../timeouts.js';
 import { ServerChannel } from './server-channel.js';
-import type { ServerWatch } from './server-watch.js';
-import { readServer, viewCommands, viewFields, type OwnServer } from './views.js';
+import type { StallMonitor } from './stall-monitor.js';
+import { readServer, viewCommands, viewFields, type LocalServerState } from './server-view.js';
 
-/** A server is killed after this many consecutive timeouts, unless it is running a slow command. See also server-watch.ts. */
+/** A server is killed after this many consecutive timeouts, unless it is running a slow command. See also stall-monitor.ts. */
 const MAX_TIMEOUTS = 15;
 /**
  * A server that keeps refusing its member with these errors is restarted, because it then loads its users from a new configuration file.
  */
-const SHUT_OUT = /^(WRONGPASS|NOPERM)/;
+const AUTH_ERROR = /^(WRONGPASS|NOPERM)/;
 /** The member exits after this many unexplained crashes of its server within `CRASH_WINDOW_MS`. */
 const MAX_EXITS = 5;
 /** The errors of a process that will accept the command later. */
-const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
+const TEMPORARY_ERROR_CODES: ReadonlySet<string> = new Set(['LOADING', 'BUSY']);
 
-export interface PartContext {
+export interface ComponentContext {
   readonly machine: Machine;
   readonly settings: MemberSettings;
-  readonly users: Users;
-  readonly folder: Folder;
+  readonly users: InternalUsers;
+  readonly memberDirectory: MemberDirectory;
   readonly serverFiles: ServerFiles;
   readonly log: Logger;
-  readonly serverWatch: ServerWatch;
+  readonly stallMonitor: StallMonitor;
   readonly schedule: Deadlines;
   /** False while the server's files are corrupt or its disk is failing. */
   mayStart(): boolean;
@@ -79,12 +79,12 @@ type State =
 
 export class ServerProcess {
   /** The last view that the running server reported. */
-  view: OwnServer | null = null;
+  view: LocalServerState | null = null;
   /** Whether the server replies BUSY, because a script is running. */
   isBusy = false;
   /** The number of the current start of the server; 0 while no process exists. */
   run = 0;
-  readonly channel = new ServerChannel((takesPush) => this.connect(takesPush));
+  readonly channel = new ServerChannel((handlesPush) => this.connect(handlesPush));
   private starts = 0;
   private readonly credentials: Credentials;
   private state: State;
@@ -93,27 +93,27 @@ export class ServerProcess {
   private reading: 'no' | 'yes' | 'again' = 'no';
   private retry: Timer | null = null;
   private timeouts = 0;
-  private shutOutAtMs = Infinity;
+  private lockedOutAtMs = Infinity;
   private memoryRestartAtMs = -Infinity;
   private progressDueAtMs = Infinity;
   private exitsAtMs: number[] = [];
   /** For each subject of {@link ensure}: the last command, which the server has accepted or which is in flight. */
   private readonly applied = new Map<string, { readonly text: string; isAccepted: boolean }>();
-  private lastComplaint = '';
+  private lastLoggedProblem = '';
   /**
    * The last member password that the server is known to accept. It is needed because a member that was absent skips the steps of a secret
    * rotation.
    */
   private acceptedPassword: string | undefined;
 
-  constructor(private readonly context: PartContext) {
+  constructor(private readonly context: ComponentContext) {
     this.credentials = context.users.loginOf('member');
-    this.channel.listeners.view = () => this.renewView();
+    this.channel.listeners.view = () => this.refreshView();
     this.state = { kind: 'stopped', sinceMs: this.nowMs, notBeforeMs: 0, hasCrashed: false };
   }
 
   /** How long the server has been stopped, and whether it crashed. Null unless it may be started now. */
-  get rest(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
+  get downtime(): { readonly waitedMs: number; readonly hasCrashed: boolean } | null {
     const { state, nowMs } = this;
     if (state.kind !== 'stopped' || nowMs < state.notBeforeMs) return null;
     if (!this.context.mayStart()) return null;
@@ -129,13 +129,13 @@ export class ServerProcess {
    * assumed.
    */
   get usedCores(): number {
-    return this.context.serverWatch.isWorking ? 1 : Number(this.view?.info.get('used_cores') ?? 0);
+    return this.context.stallMonitor.isWorking ? 1 : Number(this.view?.info.get('used_cores') ?? 0);
   }
 
   /** Opens another connection to the server. */
-  connect(takesPush?: ConnectionOptions['takesPush']): ClientConnection {
+  connect(handlesPush?: ConnectionOptions['handlePush']): ClientConnection {
     const { platform, network } = this.context.machine;
-    const { settings, serverWatch } = this.context;
+    const { settings, stallMonitor } = this.context;
     const { port } = serverAddress(settings.self, settings);
     const address = { host: localHostOf(settings), port };
     const { username, password } = this.credentials;
@@ -148,14 +148,14 @@ export class ServerProcess {
         formerPassword: this.acceptedPassword === password ? undefined : this.acceptedPassword,
         connectTimeoutMs: COMMAND_TIMEOUT_MS,
         callTimeoutMs: COMMAND_TIMEOUT_MS,
-        isServerBusy: () => serverWatch.wasBusy,
-        takesPush,
+        isServerBusy: () => stallMonitor.wasBusy,
+        handlePush: handlesPush,
       },
     );
   }
 
   /** Records that the server has the current passwords, or is starting with them. */
-  noteLogins(): void {
+  markCredentialsApplied(): void {
     this.acceptedPassword = this.credentials.password;
   }
 
@@ -163,20 +163,20 @@ export class ServerProcess {
     const { serverFiles, machine } = this.context;
     const stopCallbacks: (() => void)[] = [];
     this.state = { kind: 'writing', stopCallbacks };
-    this.noteLogins();
+    this.markCredentialsApplied();
     serverFiles.writeConfig('server', lines, (error) => {
       if (stopCallbacks.length > 0) return this.onExit('');
       if (error !== null) {
         this.context.onDiskError(systemErrorText(error));
         return this.onExit(`cannot write ${serverFiles.configPath('server')}: ${systemErrorText(error)}`);
       }
-      this.context.serverWatch.prepare();
-      const process = machine.startProcess('server', serverFiles.configPath('server'), (how) =>
-        this.onExit(how),
+      this.context.stallMonitor.prepare();
+      const process = machine.startProcess('server', serverFiles.configPath('server'), (exitReason) =>
+        this.onExit(exitReason),
       );
       this.state = { kind: 'running', process };
       this.run = ++this.starts;
-      this.context.serverWatch.onStarted(process);
+      this.context.stallMonitor.onStarted(process);
       this.readLater();
     });
   }
@@ -194,7 +194,7 @@ export class ServerProcess {
       state.process.kill('SIGKILL');
     });
     this.state = { kind: 'ending', timers: [repetition, limit], stopCallbacks: [callback] };
-    this.forget();
+    this.resetConnectionState();
     state.process.kill('SIGTERM');
   }
 
@@ -208,7 +208,7 @@ export class ServerProcess {
     if (former?.text === sent.text) return former.isAccepted;
     if (this.view === null) return this.state.kind === 'stopped';
     this.applied.set(subject, sent);
-    this.order(command, (problem) => {
+    this.sendCommand(command, (problem) => {
       sent.isAccepted = problem === null;
       if (problem !== null && this.applied.get(subject) === sent) this.applied.delete(subject);
       if (problem === null) this.context.onChange();
@@ -217,17 +217,20 @@ export class ServerProcess {
   }
 
   /** Sends a command. A refusal is logged once. */
-  order(command: readonly string[], callback: (problem: string | null) => void = () => undefined): void {
+  sendCommand(
+    command: readonly string[],
+    callback: (problem: string | null) => void = () => undefined,
+  ): void {
     if (!this.isRunning) return callback('the server does not run');
-    const answer = (error: Error | null, reply: Reply): void => {
-      if (reply instanceof ReplyError && !TEMPORARY.has(reply.code))
-        this.complain(`The server refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`);
+    const onReply = (error: Error | null, reply: Reply): void => {
+      if (reply instanceof ReplyError && !TEMPORARY_ERROR_CODES.has(reply.code))
+        this.logProblem(`The server refuses ${command.slice(0, 2).join(' ')}: ${reply.message}`);
       callback(error === null ? (reply instanceof ReplyError ? reply.message : null) : reasonOf(error));
       if (this.commands?.hasQuestions === false) this.commands.close();
     };
-    if (command[0] === MEMBER_COMMAND) return this.channel.ask(command, answer);
+    if (command[0] === MEMBER_COMMAND) return this.channel.request(command, onReply);
     if (this.commands?.isClosed !== false) this.commands = this.connect();
-    this.commands.ask(command, answer);
+    this.commands.ask(command, onReply);
   }
 
   /** Called every `HEARTBEAT_MS`. Reads the view unless the server is idle, because its offset and its load change without a notice. */
@@ -236,16 +239,16 @@ export class ServerProcess {
     if (!this.view.isIdle) return this.read();
     const { state } = this;
     this.reading = 'yes';
-    this.channel.ask([MEMBER_COMMAND, 'PING', ''], (error, reply) => {
+    this.channel.request([MEMBER_COMMAND, 'PING', ''], (error, reply) => {
       if (this.state !== state) return;
-      if (error !== null) this.takeView(error, [], true);
+      if (error !== null) this.handleViewReplies(error, [], true);
       else if (reply === SERVER_IDLE && this.reading === 'yes') this.reading = 'no';
       else this.read();
     });
   }
 
   /** Reads the server's view now, or after the read in flight. While there is no view, a timer retries the read anyway. */
-  renewView(): void {
+  refreshView(): void {
     if (this.reading !== 'no') this.reading = 'again';
     else if (this.view !== null) this.read();
   }
@@ -260,27 +263,27 @@ export class ServerProcess {
     const replies: Reply[] = [];
     this.reading = 'yes';
     for (const command of commands)
-      this.channel.ask(command, (error, reply) => {
+      this.channel.request(command, (error, reply) => {
         if (replies.push(reply) === commands.length && this.state === state)
-          this.takeView(error, replies, mayRepeat);
+          this.handleViewReplies(error, replies, mayRepeat);
       });
   }
 
-  private takeView(error: Error | null, replies: readonly Reply[], mayRepeat: boolean): void {
+  private handleViewReplies(error: Error | null, replies: readonly Reply[], mayRepeat: boolean): void {
     // Retries once, because a role change disconnects all clients, which is not a failure of the server.
     if (error !== null && mayRepeat && !isTimeout(error)) return this.read(false);
     // A busy server keeps its last view, so that it keeps its role and its member stays ready.
-    if (isTimeout(error) && this.view !== null && this.context.serverWatch.wasBusy) return this.read();
+    if (isTimeout(error) && this.view !== null && this.context.stallMonitor.wasBusy) return this.read();
     const { view: former, reading } = this;
     this.reading = 'no';
     this.view = error === null ? readServer(replies, this.context.settings) : null;
     this.isBusy = replies.some((reply) => reply instanceof ReplyError && reply.code === 'BUSY');
-    this.noteOutcome(error);
+    this.recordReadOutcome(error);
     if (error === null) this.logProgress(replies);
     if (this.view === null) this.readLater();
     else if (reading === 'again') this.read();
-    this.restartIfShutOut([error, ...replies]);
-    this.restartIfExhausted();
+    this.restartIfLockedOut([error, ...replies]);
+    this.restartIfMemoryExhausted();
     if (former?.revision !== this.view?.revision) this.context.onChange();
   }
 
@@ -295,18 +298,18 @@ export class ServerProcess {
     this.context.log.notice(`The server has ${progress}.`);
   }
 
-  private noteOutcome(error: Error | null): void {
-    const isWorking = isTimeout(error) && this.context.serverWatch.isWorking;
+  private recordReadOutcome(error: Error | null): void {
+    const isWorking = isTimeout(error) && this.context.stallMonitor.isWorking;
     this.timeouts = isTimeout(error) && !isWorking ? this.timeouts + 1 : 0;
     const isStarting = error !== null && 'code' in error && error.code === 'ECONNREFUSED';
-    if (error === null) this.lastComplaint = this.view === null ? this.lastComplaint : '';
+    if (error === null) this.lastLoggedProblem = this.view === null ? this.lastLoggedProblem : '';
     else if (isWorking)
-      this.complain(
+      this.logProblem(
         'The server is replaying slow writes or running a slow command, and will answer afterwards.',
         'notice',
       );
     else if (!isStarting)
-      this.complain(
+      this.logProblem(
         `The server does not answer: ${reasonOf(error)}`,
         error instanceof ReplyError ? 'warning' : 'notice',
       );
@@ -315,12 +318,12 @@ export class ServerProcess {
     this.state.process.kill('SIGKILL');
   }
 
-  private restartIfShutOut(outcomes: readonly (Error | Reply)[]): void {
+  private restartIfLockedOut(outcomes: readonly (Error | Reply)[]): void {
     const refusal = outcomes.find(
-      (each): each is ReplyError => each instanceof ReplyError && SHUT_OUT.test(each.message),
+      (each): each is ReplyError => each instanceof ReplyError && AUTH_ERROR.test(each.message),
     );
-    this.shutOutAtMs = refusal === undefined ? Infinity : Math.min(this.shutOutAtMs, this.nowMs);
-    if (refusal === undefined || this.nowMs - this.shutOutAtMs < COMMAND_TIMEOUT_MS || !this.mayRestart)
+    this.lockedOutAtMs = refusal === undefined ? Infinity : Math.min(this.lockedOutAtMs, this.nowMs);
+    if (refusal === undefined || this.nowMs - this.lockedOutAtMs < COMMAND_TIMEOUT_MS || !this.mayRestart)
       return;
     this.context.log.warning(
       `Restarting the server, because a command has changed it so that it refuses its member: ${refusal.message}`,
@@ -332,7 +335,7 @@ export class ServerProcess {
    * Restarts a master whose memory is exhausted, because only a new process gets back the memory that the allocator holds. The master
    * switches over before it exits.
    */
-  private restartIfExhausted(): void {
+  private restartIfMemoryExhausted(): void {
     const { view, nowMs } = this;
     if (view?.info.get('memory_exhausted') !== '1' || view.shared.master !== null) return;
     if (nowMs - this.memoryRestartAtMs < MEMORY_RESTART_GAP_MS || !this.mayRestart) return;
@@ -347,20 +350,21 @@ export class ServerProcess {
    * Logs a problem unless it was the last one logged. Callers log a timeout only as a notice, because a warning follows if the hung server
    * is restarted.
    */
-  private complain(text: string, level: 'notice' | 'warning' = 'warning'): void {
-    if (text !== this.lastComplaint) this.context.log[level](text);
-    this.lastComplaint = text;
+  private logProblem(text: string, level: 'notice' | 'warning' = 'warning'): void {
+    if (text !== this.lastLoggedProblem) this.context.log[level](text);
+    this.lastLoggedProblem = text;
   }
 
-  private onExit(how: string): void {
+  private onExit(exitReason: string): void {
     const { state, nowMs } = this;
     const stopCallbacks = 'stopCallbacks' in state ? state.stopCallbacks : [];
     const hasCrashed = stopCallbacks.length === 0;
     this.run = 0;
     if (state.kind === 'ending') for (const timer of state.timers) timer.cancel();
     // A crash that a client's command caused is not counted, because a client that repeats the command must not make the member exit.
-    const isClientsFault = this.context.serverWatch.onExit();
-    if (how === `status ${DISK_ERROR_STATUS}`) this.context.onDiskError('a write of its server has failed');
+    const isClientsFault = this.context.stallMonitor.onExit();
+    if (exitReason === `status ${DISK_ERROR_STATUS}`)
+      this.context.onDiskError('a write of its server has failed');
     // Crashes from a failing disk or corrupt files are not counted either. The member retries until the files are repaired or can be
     // replaced.
     const isUnexplained = hasCrashed && !isClientsFault && this.hasUsableFiles();
@@ -370,8 +374,8 @@ export class ServerProcess {
     ];
     const notBeforeMs = hasCrashed ? nowMs + CRASH_BACKOFF_MS * this.exitsAtMs.length : nowMs;
     this.state = { kind: 'stopped', sinceMs: nowMs, notBeforeMs, hasCrashed };
-    this.forget();
-    if (hasCrashed) this.context.log.warning(`The server exited: ${how}.`);
+    this.resetConnectionState();
+    if (hasCrashed) this.context.log.warning(`The server exited: ${exitReason}.`);
     if (hasCrashed && this.exitsAtMs.length >= MAX_EXITS) {
       const text = `the server exited ${MAX_EXITS} times within a minute. See its log lines for the reason.`;
       this.context.onFailure(new ServeError('PART_FAILED', text));
@@ -390,10 +394,10 @@ export class ServerProcess {
     }
   }
 
-  private forget(): void {
+  private resetConnectionState(): void {
     this.view = null;
     this.timeouts = 0;
-    this.shutOutAtMs = Infinity;
+    this.lockedOutAtMs = Infinity;
     this.retry?.cancel();
     this.reading = 'no';
     this.channel.close();
@@ -403,7 +407,10 @@ export class ServerProcess {
 
   /** Whether a restart would lose no acknowledged write: the files are intact, or replicas have acknowledged each write. */
   private get mayRestart(): boolean {
-    return this.context.hasIntactFiles() || (this.context.folder.state.group?.size.acknowledgements ?? 0) > 0;
+    return (
+      this.context.hasIntactFiles() ||
+      (this.context.memberDirectory.state.group?.size.acknowledgements ?? 0) > 0
+    );
   }
 
   private get nowMs(): number {

@@ -1,56 +1,56 @@
 /** Keeps one cluster node connected to the other nodes, and in the shard that the layout assigns to it. */
 import { SLOT_COUNT } from '../../base/resp/key-slot.js';
 import { firstSlots } from '../decisions/layout.js';
-import { outageNotes } from '../decisions/outage.js';
+import { outageConditions } from '../decisions/outage.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { hasJoinedShard, masterToFollow } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { serverAddress, serverName, SHARD_BUS_OFFSET } from '../model/member-list.js';
-import { waiting, type Note } from '../model/note-kinds.js';
+import { waiting, type MemberCondition } from '../model/conditions.js';
 import { hasGroupData, hasSlots, type Layout, type ServerReport } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
-import type { OwnServer } from '../components/views.js';
+import type { LocalServerState } from '../components/server-view.js';
 import type { ShardView } from '../decisions/shard-view.js';
 import { serverId } from '../model/layout.js';
-import { PEER_TIMEOUT_MS, RETRY_MS } from '../times.js';
-import type { Condition, Controller, ControllerContext, ControllerReport } from './controller.js';
-import { keepLogins } from './logins.js';
+import { PEER_TIMEOUT_MS, RETRY_MS } from '../timeouts.js';
+import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
+import { ensureCredentials } from './server-credentials.js';
 import { SlotRecovery } from './slot-recovery.js';
-import { UnprovenNodes } from './unproven-nodes.js';
+import { UnauthenticatedNodes } from './unauthenticated-nodes.js';
 
 /** The behavior that differs between a node under `--cluster` and a shard's server under `--shards`. */
 export interface NodePlacement {
   /** Whether the node has ever owned slots or replicated from a master. */
   readonly wasPlaced: boolean;
-  notePlaced(): void;
+  markPlaced(): void;
   /** Whether the node may start a full resynchronization from the shard's master now. */
-  mayCopy(shard: ShardView): boolean;
+  mayStartFullSync(shard: ShardView): boolean;
   /** Makes the node the master if the layout calls for that. */
-  reconcile(local: LocalView, server: ServerProcess): Note[];
+  reconcile(local: LocalView, server: ServerProcess): MemberCondition[];
 }
 
 export class ClusterController implements Controller {
   readonly witness = null;
   readonly server: ServerProcess;
   readonly recovery: SlotRecovery;
-  private readonly conditions: ConditionTimer<'out' | 'stale nodes'>;
-  private readonly orderedAtMs = new Map<string, number>();
-  private readonly unprovenNodes: UnprovenNodes;
+  private readonly conditionTimer: ConditionTimer<'out' | 'stale nodes'>;
+  private readonly sentAtMs = new Map<string, number>();
+  private readonly unauthenticatedNodes: UnauthenticatedNodes;
   private hasData = false;
 
   constructor(
     private readonly context: ControllerContext,
     private readonly placement: NodePlacement,
   ) {
-    this.readFolder();
+    this.readDirectory();
     this.server = new ServerProcess(context);
     this.recovery = new SlotRecovery(this.server, context.schedule);
-    this.unprovenNodes = new UnprovenNodes(context.schedule);
-    this.conditions = new ConditionTimer(context.schedule);
+    this.unauthenticatedNodes = new UnauthenticatedNodes(context.schedule);
+    this.conditionTimer = new ConditionTimer(context.schedule);
   }
 
-  get hasAllParts(): boolean {
+  get hasAllComponents(): boolean {
     return this.server.view !== null;
   }
 
@@ -64,55 +64,60 @@ export class ClusterController implements Controller {
     this.server.heartbeat();
   }
 
-  reconcile(local: LocalView): Condition {
-    const { server, context, conditions } = this;
-    const { groupView, own, shard } = local;
+  reconcile(local: LocalView): ReconcileResult {
+    const { server, context, conditionTimer } = this;
+    const { groupView, localServer, shard } = local;
     const { layout } = groupView.group;
-    const placementNotes = this.placement.reconcile(local, server);
+    const placementConditions = this.placement.reconcile(local, server);
     // A server that is leaving its shard is treated as a spare.
-    const isMember = shard.members.includes(own.name);
+    const isMember = shard.members.includes(localServer.name);
     const { view } = server;
     const connected = new Set(view?.nodes.filter(({ isConnected }) => isConnected).map(({ id }) => id));
     const unmet = groupView.servers.filter(
-      (other) => other !== own && other.view !== null && !connected.has(other.view.node?.id ?? ''),
+      (other) => other !== localServer && other.view !== null && !connected.has(other.view.node?.id ?? ''),
     );
-    const holders = isMember ? shard.servers.filter(({ hasData }) => hasData) : [];
-    const hasHolder = holders.length > 0;
-    const lacksMaster = hasHolder && shard.master?.hasData !== true;
-    const isStuck = conditions.hasHeld(
+    const serversWithData = isMember ? shard.servers.filter(({ hasData }) => hasData) : [];
+    const hasServerWithData = serversWithData.length > 0;
+    const lacksMaster = hasServerWithData && shard.master?.hasData !== true;
+    const isStuck = conditionTimer.hasHeld(
       'out',
-      hasHolder && shard.isDown,
+      hasServerWithData && shard.isDown,
       context.settings.downAfterMs + PEER_TIMEOUT_MS,
     );
-    const isOnlyLoss = holders.length + 1 >= shard.members.length;
+    const isOnlyLoss = serversWithData.length + 1 >= shard.members.length;
     // An empty node must not replace its predecessor while the shard may still fail over, or if too many of the shard's nodes are empty.
     const mayStart =
       context.serverFiles.hasNodesFile ||
-      (groupView.hasAskedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
-    const admitsUnproven = this.unprovenNodes.update(groupView.contacts, groupView.group.id);
-    if (server.rest !== null && mayStart) {
-      this.readFolder();
-      server.start(serverLines(context.configurationFacts(), { kind: 'node', admitsUnproven }));
+      (groupView.hasProbedAll && (!lacksMaster || (isStuck && isOnlyLoss)));
+    const admitsUnauthenticated = this.unauthenticatedNodes.update(groupView.contacts, groupView.group.id);
+    if (server.downtime !== null && mayStart) {
+      this.readDirectory();
+      server.start(serverLines(context.configurationInputs(), { kind: 'node', admitsUnauthenticated }));
     }
     if (view !== null) {
-      server.ensure('bus', ['CONFIG', 'SET', 'cluster-bus-secrets-optional', admitsUnproven ? 'yes' : 'no']);
+      server.ensure('bus', [
+        'CONFIG',
+        'SET',
+        'cluster-bus-secrets-optional',
+        admitsUnauthenticated ? 'yes' : 'no',
+      ]);
       this.meet(unmet);
       this.forgetStaleNodes(local, view);
-      if (layout !== null && isMember) this.takePlace(local, layout, view);
+      if (layout !== null && isMember) this.joinShard(local, layout, view);
     }
 
     const works = view?.info.get('cluster_state') === 'ok' && (!isMember || view.shared.isInSync);
     const isAcknowledged = unmet.length === 0;
-    const notes = [
-      ...(hasHolder ? outageNotes(local) : []),
+    const conditions = [
+      ...(hasServerWithData ? outageConditions(local) : []),
       ...(isStuck && !mayStart
-        ? [{ ...waiting(`${own.name} has no data, and waits for a master.`), holdsServerBack: true }]
+        ? [{ ...waiting(`${localServer.name} has no data, and waits for a master.`), holdsServerBack: true }]
         : []),
       ...this.recovery.reconcile(local),
-      ...placementNotes,
+      ...placementConditions,
     ];
-    const hasLogins = keepLogins(server, 'node', context);
-    return { works, isAcknowledged, hasLogins, notes };
+    const hasCredentials = ensureCredentials(server, 'node', context);
+    return { isServing: works, isAcknowledged, hasCredentials, conditions };
   }
 
   acceptLoss(local: LocalView, lostSlots: string, callback: (refusal: string | null) => void): void {
@@ -123,9 +128,9 @@ export class ClusterController implements Controller {
     this.server.stop(callback);
   }
 
-  private readFolder(): void {
+  private readDirectory(): void {
     const { serverFiles } = this.context;
-    this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasLog;
+    this.hasData = this.placement.wasPlaced && serverFiles.hasNodesFile && serverFiles.hasAof;
   }
 
   private meet(unmet: readonly ServerReport[]): void {
@@ -137,7 +142,7 @@ export class ClusterController implements Controller {
       network.resolve(host, (error, first, _isLastKnown, all) => {
         // Each attempt picks a random address, because the node may listen on only one of its addresses.
         const address = all.length > 1 ? all[platform.random.integer(all.length)] : first;
-        if (error === null) this.server.order(['CLUSTER', 'MEET', address, ...ports.map(String)]);
+        if (error === null) this.server.sendCommand(['CLUSTER', 'MEET', address, ...ports.map(String)]);
       });
     }
   }
@@ -146,14 +151,14 @@ export class ClusterController implements Controller {
    * Sends CLUSTER FORGET for unreachable nodes without slots, once all listed members are up. Such a node belonged to a lost disk, to a
    * member that has left, or to no member.
    */
-  private forgetStaleNodes({ groupView }: LocalView, view: OwnServer): void {
+  private forgetStaleNodes({ groupView }: LocalView, view: LocalServerState): void {
     const { nodes } = view;
-    const isWhole = (): boolean =>
+    const areAllServersUp = (): boolean =>
       groupView.expectedServers?.every((server) => server.view !== null) === true;
-    const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
+    const localMasterId = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
     const staleNodes = nodes.filter(
       ({ id, slots, flags, isConnected }) =>
-        id !== ownMaster &&
+        id !== localMasterId &&
         slots.length === 0 &&
         // The failure flags matter too, because CLUSTER NODES shows a link as connected while it waits for authentication.
         (!isConnected || flags.has('fail?') || flags.has('fail')) &&
@@ -163,27 +168,27 @@ export class ClusterController implements Controller {
     // Waits until the owners of all slots are known, because a FORGET of a dead master with slots would spread, and its shard would get no
     // votes.
     if (
-      !this.conditions.isDue(
+      !this.conditionTimer.isDue(
         'stale nodes',
-        staleNodes.length > 0 && knowsAllOwners(view) && isWhole(),
+        staleNodes.length > 0 && knowsAllOwners(view) && areAllServersUp(),
         PEER_TIMEOUT_MS,
       )
     )
       return;
-    for (const { id } of staleNodes) this.server.order(['CLUSTER', 'FORGET', id]);
+    for (const { id } of staleNodes) this.server.sendCommand(['CLUSTER', 'FORGET', id]);
   }
 
-  private takePlace(local: LocalView, layout: Layout, view: OwnServer): void {
+  private joinShard(local: LocalView, layout: Layout, view: LocalServerState): void {
     const { nodes } = view;
     const { server, placement } = this;
-    const { groupView, own, shard } = local;
-    const voters = shard.members.map((name) => serverName(name, own.shard?.number));
+    const { groupView, localServer, shard } = local;
+    const voters = shard.members.map((name) => serverName(name, localServer.shard?.number));
     // A replica sends the desired membership in the handshake, so this comes before it follows a master.
     const desired = ['durable-wish', voters.join(), 'durable-wish-version', String(layout.version)];
     server.ensure('membership', ['CONFIG', 'SET', ...desired]);
-    const index = layout.firstOwners.indexOf(serverId(groupView.own.id, own.shard));
-    if (!placement.wasPlaced && (hasSlots(own) || hasGroupData(view.shared))) {
-      placement.notePlaced();
+    const index = layout.firstOwners.indexOf(serverId(groupView.localMember.id, localServer.shard));
+    if (!placement.wasPlaced && (hasSlots(localServer) || hasGroupData(view.shared))) {
+      placement.markPlaced();
     } else if (!placement.wasPlaced && index >= 0) {
       const range = firstSlots(index, layout.firstOwners.length).map(String);
       if (this.isDue('slots')) server.ensure('slots', ['CLUSTER', 'ADDSLOTSRANGE', ...range]);
@@ -192,31 +197,31 @@ export class ClusterController implements Controller {
     if (view.info.get('cluster_shard_elections') === '1' && hasJoinedShard(shard, nodes)) return;
     const target = masterToFollow(local, nodes);
     const masterNodeId = target?.view?.node?.id;
-    const ownMaster = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
-    if (target === own && ownMaster !== null && this.isDue('detach')) {
+    const localMasterId = nodes.find(({ flags }) => flags.has('myself'))?.masterId;
+    if (target === localServer && localMasterId !== null && this.isDue('detach')) {
       // No failover replaces a master without slots, and a replica of another shard has to leave it.
-      server.order(['CLUSTER', 'RESET', 'SOFT']);
+      server.sendCommand(['CLUSTER', 'RESET', 'SOFT']);
     } else if (
       target !== null &&
-      target !== own &&
+      target !== localServer &&
       masterNodeId !== undefined &&
-      masterNodeId !== ownMaster
+      masterNodeId !== localMasterId
     ) {
       const isKnown = nodes.some(({ id, masterId }) => id === masterNodeId && masterId === null);
-      if (isKnown && placement.mayCopy(shard) && this.isDue('replicate'))
-        server.order(['CLUSTER', 'REPLICATE', masterNodeId]);
+      if (isKnown && placement.mayStartFullSync(shard) && this.isDue('replicate'))
+        server.sendCommand(['CLUSTER', 'REPLICATE', masterNodeId]);
     }
   }
 
   private isDue(subject: string): boolean {
     const nowMs = this.context.machine.platform.clock.monotonicMs();
-    if (nowMs - (this.orderedAtMs.get(subject) ?? -Infinity) < RETRY_MS) return false;
-    this.orderedAtMs.set(subject, nowMs);
+    if (nowMs - (this.sentAtMs.get(subject) ?? -Infinity) < RETRY_MS) return false;
+    this.sentAtMs.set(subject, nowMs);
     return true;
   }
 }
 
 /** Whether the node knows the owner of every slot. A new node never learns the slots of a dead master. */
-function knowsAllOwners({ info }: OwnServer): boolean {
+function knowsAllOwners({ info }: LocalServerState): boolean {
   return Number(info.get('cluster_slots_assigned')) === SLOT_COUNT;
 }

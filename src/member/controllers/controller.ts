@@ -7,31 +7,31 @@ import type { FileUsers } from '../access/file-users.js';
 import type { Ledger } from '../access/ledger.js';
 import type { LocalView } from '../decisions/local-view.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import type { Report, ServerReport } from '../model/report.js';
-import type { ConfigurationFacts } from '../components/configuration.js';
-import type { PartContext, ServerProcess } from '../components/server-process.js';
+import type { ConfigurationInputs } from '../components/configuration.js';
+import type { ComponentContext, ServerProcess } from '../components/server-process.js';
 import type { SlotRecovery } from './slot-recovery.js';
 import type { Witness } from './witness.js';
 
-export interface ControllerContext extends PartContext {
+export interface ControllerContext extends ComponentContext {
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
   /** The member's proxy; null for a witness. */
   proxy(): Proxy | null;
-  configurationFacts(): ConfigurationFacts;
-  answeredAtMs(name: MemberName): number | null;
+  configurationInputs(): ConfigurationInputs;
+  lastResponseAtMs(name: MemberName): number | null;
 }
 
 /** The result of one reconciliation of the group. */
-export interface Condition {
+export interface ReconcileResult {
   /** The components run, and the server does its job in the group. */
-  readonly works: boolean;
+  readonly isServing: boolean;
   /** The other members have seen that this server works, so a rollout may stop the next member. */
   readonly isAcknowledged: boolean;
   /** The components accept and use the current passwords. */
-  readonly hasLogins: boolean;
-  readonly notes: readonly Note[];
+  readonly hasCredentials: boolean;
+  readonly conditions: readonly MemberCondition[];
 }
 
 export type ControllerReport = Pick<ServerReport, 'hasData' | 'view'> & Pick<Report, 'onlyJob' | 'sentinel'>;
@@ -44,13 +44,13 @@ export interface Controller {
   readonly recovery: SlotRecovery | null;
   describe(): ControllerReport;
   /** Whether all of the controller's components run and respond. */
-  readonly hasAllParts: boolean;
+  readonly hasAllComponents: boolean;
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(): void;
   /** Notifies the proxy and Sentinel clients of the current master. Absent in a cluster, where clients query the nodes. */
   followLeader?(local: LocalView): void;
   /** Starts the components that are not running, and corrects their settings. */
-  reconcile(local: LocalView): Condition;
+  reconcile(local: LocalView): ReconcileResult;
   /**
    * Makes this member's data the group's data. The callback gets the reason for a refusal, or null.
    * @param lostSlots the slots whose loss the operator has accepted

@@ -3,10 +3,10 @@
  * servers.
  */
 import type { Logger } from '../../base/log/logger.js';
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import type { Platform } from '../../base/platform/platform.js';
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
-import { DATASET_DIRECTIVE, restoreRequestShape } from '../../instance/administration/served-dataset.js';
+import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
+import { DATASET_DIRECTIVE, restoreRequestShape } from '../../instance/administration/managed-dataset.js';
 import {
   labelAfterEmptyStart,
   labelAfterLoss,
@@ -15,31 +15,36 @@ import {
 } from '../../replication/dataset/identity.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { isCleared, presentSigns, sidecarNotes, withheldNotes } from '../decisions/empty-start.js';
+import {
+  isConfirmedEmpty,
+  currentEvidence,
+  sidecarConditions,
+  withheldConditions,
+} from '../decisions/empty-start.js';
 import type { GroupView } from '../decisions/group-view.js';
-import type { Folder } from '../directory/folder.js';
+import type { MemberDirectory } from '../directory/member-directory.js';
 import { mergedIdentity, withReplaced, type GroupIdentity } from '../model/dataset.js';
-import type { Note } from '../model/note-kinds.js';
-import { hasReached, type Schedule } from '../model/schedule.js';
-import { SIDECAR_EXPIRY_MS } from '../times.js';
+import type { MemberCondition } from '../model/conditions.js';
+import { hasReached, type ReconcileScheduler } from '../model/reconcile-scheduler.js';
+import { SIDECAR_EXPIRY_MS } from '../timeouts.js';
 
-const MAX_AWAITED = 8;
+const MAX_AWAITED_DATASETS = 8;
 
-interface Change {
+interface IdentityChange {
   readonly apply: (identity: GroupIdentity) => GroupIdentity;
   readonly onSaved: () => void;
 }
 
 export class DatasetController {
-  private changes: Change[] = [];
+  private changes: IdentityChange[] = [];
   /** The datasets that sidecars expect instead of this group's, each with the time when a sidecar last reported it. */
   private readonly expectations = new Map<string, number>();
 
   constructor(
     private readonly platform: Pick<Platform, 'random'>,
-    private readonly folder: Folder,
+    private readonly memberDirectory: MemberDirectory,
     private readonly log: Logger,
-    private readonly schedule: Schedule,
+    private readonly schedule: ReconcileScheduler,
   ) {}
 
   /** The datasets of the sidecars that refuse this group. */
@@ -48,23 +53,23 @@ export class DatasetController {
   }
 
   /** Records that a sidecar expects another dataset. The sidecar repeats this with each heartbeat. */
-  noteExpectation(id: string): void {
+  recordExpectedDataset(id: string): void {
     const { expectations, schedule } = this;
     const isNew = !expectations.has(id);
-    if (isNew && (expectations.size >= MAX_AWAITED || this.standsFor(id))) return;
+    if (isNew && (expectations.size >= MAX_AWAITED_DATASETS || this.isOrReplaces(id))) return;
     expectations.set(id, schedule.monotonicMs());
     if (isNew) schedule.onEvent();
   }
 
   /** Starts a new branch, because an operator has accepted a loss of data. */
-  noteLoss(onSaved: () => void): void {
+  recordLoss(onSaved: () => void): void {
     const id = this.newId();
     this.change((identity) => ({ ...identity, label: labelAfterLoss(identity.label, id) }), onSaved);
   }
 
   /** `vedette group start-empty`, for a withheld group. Sidecars that have served the abandoned dataset may then serve this group. */
   startEmpty(groupView: GroupView, onSaved: () => void): void {
-    const origins = presentSigns(groupView).flatMap(({ origin }) => origin ?? []);
+    const origins = currentEvidence(groupView).flatMap(({ origin }) => origin ?? []);
     const id = this.newId();
     const replaced = [...origins.map(({ dataset }) => dataset), ...awaitedIn(groupView)];
     this.change((identity) => {
@@ -80,23 +85,26 @@ export class DatasetController {
     return ids.length > 0;
   }
 
-  reconcile(groupView: GroupView, servers: readonly ServerProcess[]): Note[] {
-    const { folder, expectations, schedule } = this;
+  reconcile(groupView: GroupView, servers: readonly ServerProcess[]): MemberCondition[] {
+    const { memberDirectory, expectations, schedule } = this;
     for (const [id, atMs] of expectations)
-      if (this.standsFor(id) || hasReached(schedule, atMs + SIDECAR_EXPIRY_MS)) expectations.delete(id);
-    if (folder.pending === null) this.update(groupView, servers);
+      if (this.isOrReplaces(id) || hasReached(schedule, atMs + SIDECAR_EXPIRY_MS)) expectations.delete(id);
+    if (memberDirectory.pending === null) this.update(groupView, servers);
     for (const server of servers)
-      if (server.ensure('dataset', ['CONFIG', 'SET', DATASET_DIRECTIVE, folder.datasetDirective]))
+      if (server.ensure('dataset', ['CONFIG', 'SET', DATASET_DIRECTIVE, memberDirectory.datasetDirective]))
         this.confirmRestore(groupView, server);
-    return folder.isWithheld
-      ? withheldNotes(groupView)
-      : sidecarNotes(groupView.own.name, this.awaitedDatasets);
+    return memberDirectory.isWithheld
+      ? withheldConditions(groupView)
+      : sidecarConditions(groupView.localMember.name, this.awaitedDatasets);
   }
 
   private update(groupView: GroupView, servers: readonly ServerProcess[]): void {
-    const { folder, changes } = this;
-    const former = folder.identity;
-    const merged = groupView.others.reduce((own, { identity }) => mergedIdentity(own, identity), former);
+    const { memberDirectory, changes } = this;
+    const former = memberDirectory.identity;
+    const merged = groupView.others.reduce(
+      (accumulated, { identity }) => mergedIdentity(accumulated, identity),
+      former,
+    );
     let next = changes.reduce((identity, { apply }) => apply(identity), merged);
     for (const { branch, origin } of servers.flatMap((server) => restoreRequestOf(server) ?? [])) {
       if (next.label.branch.base === branch) continue;
@@ -106,15 +114,15 @@ export class DatasetController {
         origin === null || origin.dataset === label.id ? [] : [origin.dataset],
       );
     }
-    if (next === former && folder.isWithheld) {
-      if (isCleared(groupView))
+    if (next === former && memberDirectory.isWithheld) {
+      if (isConfirmedEmpty(groupView))
         next = { ...next, label: labelAfterEmptyStart(next.label, this.newId(), null) };
       else if (groupView.all.some(({ isEphemeral }) => isEphemeral === true))
         return this.startEmpty(groupView, () => undefined);
     }
     if (next === former && changes.length === 0) return;
     this.changes = [];
-    folder.save({ identity: next }, () => {
+    memberDirectory.save({ identity: next }, () => {
       const { id, branch } = next.label;
       if (branch.id !== former.label.branch.id)
         this.log.notice(`Dataset ${shortId(id)} is on branch ${shortId(branch.id)}, after ${branch.cause}.`);
@@ -125,18 +133,19 @@ export class DatasetController {
   /** Lets a restore continue when a majority has stored its branch. A member of 0.6.0 stores no branches, and is not waited for. */
   private confirmRestore({ all, list }: GroupView, server: ServerProcess): void {
     const branch = restoreRequestOf(server)?.branch;
-    if (branch === undefined || this.folder.identity.label.branch.base !== branch) return;
+    if (branch === undefined || this.memberDirectory.identity.label.branch.base !== branch) return;
     const stored = all.filter(({ identity }) => (identity?.label.branch.base ?? branch) === branch);
-    if (stored.length >= majorityOf(list.names.length)) server.order([MEMBER_COMMAND, 'BRANCHED', branch]);
+    if (stored.length >= majorityOf(list.names.length))
+      server.sendCommand([MEMBER_COMMAND, 'BRANCHED', branch]);
   }
 
-  private change(apply: Change['apply'], onSaved: () => void): void {
+  private change(apply: IdentityChange['apply'], onSaved: () => void): void {
     this.changes.push({ apply, onSaved });
     this.schedule.onEvent();
   }
 
-  private standsFor(id: string): boolean {
-    const { label, replaces } = this.folder.identity;
+  private isOrReplaces(id: string): boolean {
+    const { label, replaces } = this.memberDirectory.identity;
     return id === label.id || replaces.includes(id);
   }
 

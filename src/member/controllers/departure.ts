@@ -3,37 +3,37 @@ import type { Logger } from '../../base/log/logger.js';
 import type { ServerProcess } from '../components/server-process.js';
 import { decideDeparture } from '../decisions/departure.js';
 import type { GroupView } from '../decisions/group-view.js';
-import type { Folder } from '../directory/folder.js';
+import type { MemberDirectory } from '../directory/member-directory.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 
-export class Departure {
+export class DepartureController {
   /** The members of the new list, which excludes this member, once this member has stopped its components because of it. */
   successors: readonly MemberName[] = [];
   /** Whether the other members have a list without this member, while its components still run. */
   isUnderWay = false;
 
   constructor(
-    private readonly folder: Folder,
+    private readonly memberDirectory: MemberDirectory,
     private readonly log: Logger,
   ) {}
 
   /** Returns true when the member must stop its components and leave. */
   reconcile(groupView: GroupView, server: ServerProcess | null): boolean {
-    const { folder } = this;
-    if (!folder.state.wasListed && groupView.agreementOn(groupView.list) !== null)
-      folder.save({ wasListed: true }, () => undefined);
-    const successors = folder.state.wasListed ? groupView.successors : null;
+    const { memberDirectory } = this;
+    if (!memberDirectory.state.wasListed && groupView.agreementOn(groupView.list) !== null)
+      memberDirectory.save({ wasListed: true }, () => undefined);
+    const successors = memberDirectory.state.wasListed ? groupView.successors : null;
     this.isUnderWay = successors !== null;
-    if (successors === null || folder.pending !== null) return false;
+    if (successors === null || memberDirectory.pending !== null) return false;
     const step = decideDeparture(groupView, successors);
-    if (step === 'hand-over') {
+    if (step === 'switchover') {
       this.log.notice('Starting a switchover, because the others do not list this member.');
       server?.stop(() => undefined);
     }
     if (step !== 'leave') return false;
     this.successors = successors.map(({ name }) => name);
-    folder.save({ wasListed: false, hasLeft: true }, () => undefined);
+    memberDirectory.save({ wasListed: false, hasLeft: true }, () => undefined);
     return true;
   }
 
@@ -41,16 +41,16 @@ export class Departure {
    * Updates the stored state of a member that may have left the group. Returns null when it may start its components, and otherwise the
    * conditions to report.
    */
-  prepareReturn(groupView: GroupView): Note[] | null {
-    const { folder } = this;
+  prepareReturn(groupView: GroupView): MemberCondition[] | null {
+    const { memberDirectory } = this;
     if (
-      folder.state.hasLeft === true &&
-      !groupView.others.some(({ list }) => list.names.includes(groupView.own.name))
+      memberDirectory.state.hasLeft === true &&
+      !groupView.others.some(({ list }) => list.names.includes(groupView.localMember.name))
     )
       return [
         {
           kind: 'problem',
-          text: `${groupView.own.name} has left the group.`,
+          text: `${groupView.localMember.name} has left the group.`,
           detail: 'It returns when the others list it again.',
         },
       ];
@@ -58,16 +58,18 @@ export class Departure {
     const size = groupView.others.find(({ group }) => group?.size.acknowledgements === 0)?.group?.size;
     // Only an outsider adopts the size, because other departed members may still respond with an outdated one.
     const isOutsider =
-      !folder.state.wasListed && (folder.state.hasLeft === true || groupView.others.length === 1);
+      !memberDirectory.state.wasListed &&
+      (memberDirectory.state.hasLeft === true || groupView.others.length === 1);
     if (size !== undefined && groupView.group.size.acknowledgements > 0 && isOutsider)
-      folder.save({ group: { ...groupView.group, size } }, () => undefined);
-    else if (folder.state.hasLeft === true) folder.save({ hasLeft: false }, () => undefined);
+      memberDirectory.save({ group: { ...groupView.group, size } }, () => undefined);
+    else if (memberDirectory.state.hasLeft === true)
+      memberDirectory.save({ hasLeft: false }, () => undefined);
     else return null;
     return [];
   }
 
   /** Whether this member has left the group, and so must not restart its components. */
-  holdsBack(groupView: GroupView): boolean {
+  blocksStart(groupView: GroupView): boolean {
     if (this.isUnderWay && this.successors.length > 0)
       this.log.notice(
         'This member has left the group, because the others do not list it. It can be stopped.',
@@ -75,7 +77,7 @@ export class Departure {
     this.isUnderWay = false;
     if (
       this.successors.some(
-        (name) => groupView.reportOf(name)?.list.names.includes(groupView.own.name) === true,
+        (name) => groupView.reportOf(name)?.list.names.includes(groupView.localMember.name) === true,
       )
     ) {
       this.successors = [];

@@ -4,30 +4,30 @@
  * The servers elect their master by themselves. This class starts the server, maintains its settings, and notifies the Sentinel port and
  * the proxy of the master.
  */
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
 import { allMembers } from '../../failover/durable/group-record.js';
 import { isOnlyCopy, ONLY_COPY_RISK, onlyCopyTitle } from '../model/only-copy.js';
-import { chosenValue } from '../access/config-files.js';
-import { isRaisingAcknowledgements, nextSize, plainGroupNotes } from '../decisions/group-size.js';
-import { outageNotes } from '../decisions/outage.js';
+import { configuredValue } from '../access/config-files.js';
+import { isRaisingAcknowledgements, nextSize, nonDurableConditions } from '../decisions/group-size.js';
+import { outageConditions } from '../decisions/outage.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { diskOutageOf } from '../decisions/repair.js';
 import { decideServerStart } from '../decisions/server-start.js';
 import { savedMaster } from '../directory/saved-configuration.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { addressOf, dataMembers, isMemberName, shortName } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import type { Report, ServerReport, ServerView } from '../model/report.js';
 import { serverLines } from '../components/configuration.js';
 import { ServerProcess } from '../components/server-process.js';
-import { outsideReplicasOf } from '../components/views.js';
+import { externalReplicasOf } from '../components/server-view.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { Announcer } from '../sentinel-port/announcer.js';
 import { SentinelPort } from '../sentinel-port/sentinel-port.js';
-import type { Vote } from '../sentinel-port/shown-group.js';
-import { RETRY_MS } from '../times.js';
-import type { Condition, Controller, ControllerContext, ControllerReport } from './controller.js';
-import { keepLogins } from './logins.js';
+import type { Vote } from '../sentinel-port/sentinel-model.js';
+import { RETRY_MS } from '../timeouts.js';
+import type { ReconcileResult, Controller, ControllerContext, ControllerReport } from './controller.js';
+import { ensureCredentials } from './server-credentials.js';
 import { Witness } from './witness.js';
 
 export class GroupController implements Controller {
@@ -36,9 +36,9 @@ export class GroupController implements Controller {
   readonly witness: Witness | null;
   readonly recovery = null;
   /** The server of a witness that used to be a data member. */
-  private readonly formerCopy: ServerProcess | null;
+  private readonly formerDataServer: ServerProcess | null;
   private readonly onlyJob: Report['onlyJob'];
-  private readonly conditions: ConditionTimer<'silent' | 'busy' | 'astray'>;
+  private readonly conditionTimer: ConditionTimer<'silent' | 'busy' | 'astray'>;
   private readonly savedPortLines: readonly (readonly string[])[];
   /**
    * The announcer and the Sentinel port are created at the first reconciliation, because a new member learns the master and the epoch from
@@ -48,10 +48,10 @@ export class GroupController implements Controller {
   private port: SentinelPort | null = null;
   private hasData = false;
   /** A master without durable mode sends no heartbeat, so only its member's responses show that it is alive. */
-  private isPlainMasterAbsent = false;
+  private isNonDurableMasterAbsent = false;
   private outsideReplicas: ServerView['outsideReplicas'];
   /** Whether this controller has ever set the server's preferred zone, which comes from SENTINEL SET. */
-  private hasToldZone = false;
+  private hasSetZone = false;
   /** Whether any member's Sentinel port has announced this member as the master. */
   private wasAnnounced = false;
   private hasStopped = false;
@@ -61,16 +61,16 @@ export class GroupController implements Controller {
     const isWitness = settings.list.witnesses.includes(settings.self);
     this.server = isWitness ? null : new ServerProcess(context);
     // The following file reads may throw, so nothing is started before them.
-    this.savedPortLines = context.folder.savedConfig('sentinel');
-    this.readFolder();
+    this.savedPortLines = context.memberDirectory.savedConfig('sentinel');
+    this.readDirectory();
     this.witness = Witness.of(context);
-    const hasFormerVote = isWitness ? context.folder.hasGroupRecord : this.witness !== null;
+    const hasFormerVote = isWitness ? context.memberDirectory.hasGroupRecord : this.witness !== null;
     this.onlyJob = hasFormerVote ? undefined : isWitness ? 'witness' : 'copy';
-    this.formerCopy = isWitness ? new ServerProcess(context) : null;
-    this.conditions = new ConditionTimer(context.schedule);
+    this.formerDataServer = isWitness ? new ServerProcess(context) : null;
+    this.conditionTimer = new ConditionTimer(context.schedule);
   }
 
-  get hasAllParts(): boolean {
+  get hasAllComponents(): boolean {
     return this.server?.view !== null && this.port?.isListening === true;
   }
 
@@ -86,11 +86,11 @@ export class GroupController implements Controller {
     return {
       hasData:
         (this.hasData && !isEmptied) ||
-        (this.formerCopy?.isRunning === true && this.formerCopy.view === null),
+        (this.formerDataServer?.isRunning === true && this.formerDataServer.view === null),
       onlyJob: this.onlyJob,
       view: view && {
         ...view,
-        isInSync: view.isInSync && !this.isPlainMasterAbsent,
+        isInSync: view.isInSync && !this.isNonDurableMasterAbsent,
         outsideReplicas: this.outsideReplicas,
       },
       sentinel,
@@ -98,54 +98,60 @@ export class GroupController implements Controller {
   }
 
   heartbeat(): void {
-    (this.server ?? this.formerCopy)?.heartbeat();
+    (this.server ?? this.formerDataServer)?.heartbeat();
   }
 
-  followLeader({ groupView, own }: LocalView): void {
+  followLeader({ groupView, localServer }: LocalView): void {
     if (this.hasStopped) return;
     const { context } = this;
     const former = this.announcer?.current;
     const announcer = (this.announcer ??= new Announcer(context, groupView, this.savedPortLines));
     announcer.follow(groupView);
     if (announcer.current !== former)
-      this.context.proxy()?.tellMaster(addressOf(announcer.current.master, 'server'));
-    context.proxy()?.noteOutage(diskOutageOf(groupView));
+      this.context.proxy()?.setMaster(addressOf(announcer.current.master, 'server'));
+    context.proxy()?.setOutage(diskOutageOf(groupView));
     if (this.port?.isClosed !== false) this.port = new SentinelPort(context, announcer, groupView);
     this.port.show(groupView, this.vote);
-    this.tellAnnouncements(groupView, announcer);
+    this.notifyAnnouncedMasters(groupView, announcer);
     const view = this.server?.view ?? undefined;
-    this.outsideReplicas = view && outsideReplicasOf(view, [...groupView.contacts.keys()]);
-    this.isPlainMasterAbsent =
-      own.view?.acknowledgements === 0 &&
-      own.view.master !== null &&
-      groupView.reportOf(own.view.master) === undefined;
+    this.outsideReplicas = view && externalReplicasOf(view, [...groupView.contacts.keys()]);
+    this.isNonDurableMasterAbsent =
+      localServer.view?.acknowledgements === 0 &&
+      localServer.view.master !== null &&
+      groupView.reportOf(localServer.view.master) === undefined;
   }
 
-  reconcile(local: LocalView): Condition {
-    const { groupView, own, shard } = local;
+  reconcile(local: LocalView): ReconcileResult {
+    const { groupView, localServer, shard } = local;
     const leader = shard.master;
-    const notes = [...this.startServer(groupView), ...this.keepServer(local), ...plainGroupNotes(groupView)];
-    this.keepFormerCopy(groupView, leader);
+    const conditions = [
+      ...this.startServer(groupView),
+      ...this.reconcileServer(local),
+      ...nonDurableConditions(groupView),
+    ];
+    this.reconcileFormerDataServer(groupView, leader);
     this.saveProgress(local);
-    this.port?.keepPasswords();
-    this.port?.keepVersion(chosenValue(this.context.ledger, 'reported-redis-version'));
-    const hasLogins = this.server === null || keepLogins(this.server, 'server', this.context);
+    this.port?.applyPasswords();
+    this.port?.applyReportedVersion(configuredValue(this.context.ledger, 'reported-redis-version'));
+    const hasCredentials = this.server === null || ensureCredentials(this.server, 'server', this.context);
 
     // A new witness can get its vote only when the master and its membership record have the new member list.
     const isUnknown =
       leader !== null &&
-      (groupView.reportOf(leader.name)?.list.witnesses.includes(own.name) !== true ||
-        leader.view?.committed?.list.includes(own.name) === false);
+      (groupView.reportOf(leader.name)?.list.witnesses.includes(localServer.name) !== true ||
+        leader.view?.committed?.list.includes(localServer.name) === false);
     const votes = this.witness?.isJoining !== true || leader?.view?.acknowledgements === 0 || isUnknown;
     const serves =
-      this.server === null ? votes : own.view?.isInSync === true && this.context.proxy()?.isReady === true;
+      this.server === null
+        ? votes
+        : localServer.view?.isInSync === true && this.context.proxy()?.isReady === true;
     const works = serves && groupView.hasMajority;
     const isAcknowledged =
       shard.isWritable &&
-      groupView.own.sentinel?.master === leader?.name &&
+      groupView.localMember.sentinel?.master === leader?.name &&
       !isRaisingAcknowledgements(groupView);
 
-    return { works, isAcknowledged, hasLogins, notes };
+    return { isServing: works, isAcknowledged, hasCredentials, conditions };
   }
 
   acceptLoss(
@@ -157,15 +163,16 @@ export class GroupController implements Controller {
     if (server === null) return callback('a witness has no data');
     if (!server.isRunning && others.some(({ hasData }) => hasData))
       return callback('another member has data, and is starting');
-    if (!server.isRunning) return this.context.folder.save({ isFounding: true }, () => callback(null));
-    server.order(
+    if (!server.isRunning)
+      return this.context.memberDirectory.save({ isFounding: true }, () => callback(null));
+    server.sendCommand(
       groupView.group.size.acknowledgements > 0 ? ['FAILOVER', 'ACCEPT-LOSS'] : ['REPLICAOF', 'NO', 'ONE'],
       callback,
     );
   }
 
   stop(callback: () => void): void {
-    const server = this.server ?? this.formerCopy;
+    const server = this.server ?? this.formerDataServer;
     if (server === null) callback();
     else server.stop(callback);
   }
@@ -191,41 +198,42 @@ export class GroupController implements Controller {
    * Tells the server which masters the Sentinel ports announce, so that a former master can disconnect the clients that a port has sent to
    * it (replication/misdirected-clients.ts).
    */
-  private tellAnnouncements({ own, others }: GroupView, { current }: Announcer): void {
+  private notifyAnnouncedMasters({ localMember, others }: GroupView, { current }: Announcer): void {
     const masters = [current.master, ...others.map(({ sentinel }) => sentinel?.master)];
-    this.wasAnnounced ||= masters.includes(own.name);
+    this.wasAnnounced ||= masters.includes(localMember.name);
     if (this.wasAnnounced) this.server?.ensure('announced', [MEMBER_COMMAND, 'ANNOUNCED', masters.join()]);
   }
 
-  private readFolder(): void {
-    const { state, hasLog, hasGroupRecord } = this.context.folder;
+  private readDirectory(): void {
+    const { state, hasAof, hasGroupRecord } = this.context.memberDirectory;
     const isDurable = state.group?.size.acknowledgements !== 0;
-    this.hasData = this.server !== null && (state.isFounding || (hasLog && (hasGroupRecord || !isDurable)));
+    this.hasData = this.server !== null && (state.isFounding || (hasAof && (hasGroupRecord || !isDurable)));
   }
 
-  private startServer(groupView: GroupView): Note[] {
+  private startServer(groupView: GroupView): MemberCondition[] {
     const { server, context } = this;
-    const { folder } = context;
-    const rest = server?.rest ?? null;
-    if (server === null || rest === null) return [];
-    this.readFolder();
-    const { hasLog } = folder;
-    const saved = hasLog ? savedMaster(folder.savedConfig('server')) : undefined;
+    const { memberDirectory } = context;
+    const downtime = server?.downtime ?? null;
+    if (server === null || downtime === null) return [];
+    this.readDirectory();
+    const { hasAof } = memberDirectory;
+    const saved = hasAof ? savedMaster(memberDirectory.savedConfig('server')) : undefined;
     const start = decideServerStart(groupView, {
-      ...rest,
+      ...downtime,
       downAfterMs: context.settings.downAfterMs,
-      isFounding: folder.state.isFounding,
-      hasFiles: this.hasData || folder.hasLoggedWrites,
+      isFounding: memberDirectory.state.isFounding,
+      hasFiles: this.hasData || memberDirectory.hasAofWrites,
       // A server that has lost its vote file must not restart as the master, because it would start a separate group.
       savedMaster: this.hasData ? saved : undefined,
     });
-    if (start.kind === 'wait') return start.note === null ? [] : [{ ...start.note, holdsServerBack: true }];
+    if (start.kind === 'wait')
+      return start.condition === null ? [] : [{ ...start.condition, holdsServerBack: true }];
     const role = {
       kind: 'member',
       master: start.master,
       acknowledgements: groupView.group.size.acknowledgements,
     } as const;
-    server.start(serverLines(context.configurationFacts(), role));
+    server.start(serverLines(context.configurationInputs(), role));
     return [];
   }
 
@@ -233,37 +241,37 @@ export class GroupController implements Controller {
    * Keeps running the server of a data member that is becoming a witness, because its vote and its writes are needed until the membership
    * record has the witness instead. That server never becomes the master.
    */
-  private keepFormerCopy({ group, list }: GroupView, leader: ServerReport | null): void {
-    const { formerCopy: server, context } = this;
+  private reconcileFormerDataServer({ group, list }: GroupView, leader: ServerReport | null): void {
+    const { formerDataServer: server, context } = this;
     if (server === null) return;
     const { acknowledgements } = group.size;
     if (this.witness?.isJoining !== true || acknowledgements === 0) {
       if (server.isRunning)
         server.stop(() => context.log.notice('The server of this witness is not needed any more.'));
-    } else if (server.rest !== null && context.folder.hasGroupRecord) {
+    } else if (server.downtime !== null && context.memberDirectory.hasGroupRecord) {
       const role = {
         kind: 'member',
         master: leader?.name ?? dataMembers(list)[0],
         acknowledgements,
       } as const;
-      server.start([...serverLines(context.configurationFacts(), role), 'replica-priority 0']);
+      server.start([...serverLines(context.configurationInputs(), role), 'replica-priority 0']);
     }
-    keepLogins(server, 'server', context);
+    ensureCredentials(server, 'server', context);
   }
 
-  private keepServer(local: LocalView): Note[] {
-    const { server, conditions } = this;
+  private reconcileServer(local: LocalView): MemberCondition[] {
+    const { server, conditionTimer } = this;
     const { settings } = this.context;
-    const { groupView, own, shard } = local;
+    const { groupView, localServer, shard } = local;
     const { acknowledgements } = groupView.group.size;
-    const notes = outageNotes(local);
-    if (shard.master === own && isOnlyCopy(server?.view?.info))
-      notes.push({
+    const conditions = outageConditions(local);
+    if (shard.master === localServer && isOnlyCopy(server?.view?.info))
+      conditions.push({
         kind: 'only-copy',
-        text: `${onlyCopyTitle(shortName(own.name))}.`,
+        text: `${onlyCopyTitle(shortName(localServer.name))}.`,
         detail: ONLY_COPY_RISK,
       });
-    if (server === null) return notes;
+    if (server === null) return conditions;
 
     server.ensure('mode', ['CONFIG', 'SET', 'min-replicas-to-acknowledge', String(acknowledgements)]);
     // SENTINEL SET can make a failover sooner, but not later.
@@ -272,45 +280,54 @@ export class GroupController implements Controller {
     const whenRefused = this.port?.settings.downWhenRefused === false ? 'no' : 'yes';
     server.ensure('refusal', ['CONFIG', 'SET', 'durable-down-when-refused', whenRefused]);
     const zone = this.port?.settings.preferredZone ?? '';
-    this.hasToldZone ||= zone !== '';
-    if (this.hasToldZone) server.ensure('zone', ['CONFIG', 'SET', 'durable-preferred-zone', zone]);
+    this.hasSetZone ||= zone !== '';
+    if (this.hasSetZone) server.ensure('zone', ['CONFIG', 'SET', 'durable-preferred-zone', zone]);
     // Kills a script that blocks the server for too long. The server refuses if the script has written.
     if (
-      conditions.hasHeld('silent', server.view === null, settings.downAfterMs) &&
-      conditions.isDue('busy', server.isBusy, RETRY_MS)
+      conditionTimer.hasHeld('silent', server.view === null, settings.downAfterMs) &&
+      conditionTimer.isDue('busy', server.isBusy, RETRY_MS)
     )
-      server.order(['SCRIPT', 'KILL']);
-    this.redirectPlainServer(local);
-    return notes;
+      server.sendCommand(['SCRIPT', 'KILL']);
+    this.repointNonDurableServer(local);
+    return conditions;
   }
 
   /** Points a non-durable server at the announced master, because only the servers of a durable group find a new master by themselves. */
-  private redirectPlainServer({
+  private repointNonDurableServer({
     groupView,
-    own: { name, view },
+    localServer: { name, view },
     shard: { master: leader },
   }: LocalView): void {
-    const isNamed = leader !== null && leader.name !== name && leader.name === groupView.own.sentinel?.master;
-    const isAstray = isNamed && view?.term === 0 && view.master !== leader.name;
+    const isNamed =
+      leader !== null && leader.name !== name && leader.name === groupView.localMember.sentinel?.master;
+    const followsWrongMaster = isNamed && view?.term === 0 && view.master !== leader.name;
     // A master is demoted only after a delay, because it may just have been promoted and be announced next.
-    const isDue = this.conditions.isDue('astray', isAstray, view?.master === null ? RETRY_MS : 0);
-    if (!isAstray || !isDue) return;
+    const isDue = this.conditionTimer.isDue(
+      'astray',
+      followsWrongMaster,
+      view?.master === null ? RETRY_MS : 0,
+    );
+    if (!followsWrongMaster || !isDue) return;
     const { host, port } = addressOf(leader.name, 'server');
-    this.server?.order(['REPLICAOF', host, String(port)]);
+    this.server?.sendCommand(['REPLICAOF', host, String(port)]);
   }
 
-  private saveProgress({ groupView, own }: LocalView): void {
-    const { folder, log } = this.context;
+  private saveProgress({ groupView, localServer }: LocalView): void {
+    const { memberDirectory, log } = this.context;
     const { group } = groupView;
     const size = nextSize(groupView, this.server?.view?.record ?? null);
     // Without durable mode the saved announcement decides who starts as the master.
     const maySave = size.acknowledgements > 0 || this.announcer?.isSaved === true;
     if (size.acknowledgements !== group.size.acknowledgements && maySave) {
-      folder.save({ group: { ...group, size } }, () =>
+      memberDirectory.save({ group: { ...group, size } }, () =>
         log.notice(`Writes need ${size.acknowledgements} replicas.`),
       );
-    } else if (folder.state.isFounding && own.view?.isInSync === true && folder.hasLog) {
-      folder.save({ isFounding: false }, () => undefined);
+    } else if (
+      memberDirectory.state.isFounding &&
+      localServer.view?.isInSync === true &&
+      memberDirectory.hasAof
+    ) {
+      memberDirectory.save({ isFounding: false }, () => undefined);
     }
   }
 }

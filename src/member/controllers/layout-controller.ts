@@ -9,10 +9,14 @@ import {
   withNewVoters,
   withVoters,
 } from '../decisions/layout-consensus.js';
-import { convergedLayout, drainingShards, type LastingFacts } from '../decisions/layout-convergence.js';
-import { describeShard } from '../decisions/recovery.js';
+import {
+  convergedLayout,
+  drainingShards,
+  type SustainedConditions,
+} from '../decisions/layout-convergence.js';
+import { describeShard } from '../decisions/slot-recovery-plan.js';
 import { hasNoSlots } from '../decisions/shard-move.js';
-import type { Folder } from '../directory/folder.js';
+import type { MemberDirectory } from '../directory/member-directory.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import {
   isSameShard,
@@ -23,9 +27,9 @@ import {
   type Layout,
 } from '../model/layout.js';
 import type { Group } from '../model/report.js';
-import { hasReached, type Schedule } from '../model/schedule.js';
+import { hasReached, type ReconcileScheduler } from '../model/reconcile-scheduler.js';
 import type { AdminCallback } from '../peers/protocol.js';
-import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../times.js';
+import { CHANGE_TIMEOUT_MS, PEER_TIMEOUT_MS, PROPAGATION_MS } from '../timeouts.js';
 
 interface PendingChange {
   /** Returns the changed layout, the same object if it already has the change, or the reason for a refusal. */
@@ -37,16 +41,16 @@ interface PendingChange {
 }
 
 export class LayoutController {
-  private readonly conditions: ConditionTimer<string>;
+  private readonly conditionTimer: ConditionTimer<string>;
   private pending: PendingChange | null = null;
   private ballot = '';
 
   constructor(
-    private readonly folder: Folder,
+    private readonly memberDirectory: MemberDirectory,
     private readonly log: Logger,
-    private readonly schedule: Schedule,
+    private readonly schedule: ReconcileScheduler,
   ) {
-    this.conditions = new ConditionTimer(schedule);
+    this.conditionTimer = new ConditionTimer(schedule);
   }
 
   /** Adopts the newest committed layout of the other members. Returns true if the local one was out of date. */
@@ -66,42 +70,42 @@ export class LayoutController {
   }
 
   reconcile(groupView: GroupView, layout: Layout): void {
-    const { folder, pending } = this;
-    const { own, all, group } = groupView;
+    const { memberDirectory, pending } = this;
+    const { localMember, all, group } = groupView;
     if (pending !== null && hasReached(this.schedule, pending.deadlineMs))
       this.finish('most machines have not confirmed the change, which may still take effect; try again');
-    if (folder.pending !== null || this.adopt(groupView)) return;
+    if (memberDirectory.pending !== null || this.adopt(groupView)) return;
     const hasQuorum = isLayoutQuorum(layout, all);
     if (!hasQuorum && this.pending?.isForced === true) {
       const forced = this.requested(groupView, layout);
       if (forced !== null) return this.commit(group, forced);
     }
-    if (!hasQuorum && own.layoutVote === undefined)
+    if (!hasQuorum && localMember.layoutVote === undefined)
       this.finish('most machines do not answer or have new disks, so the layout was not changed; try again');
     const isCoordinator =
-      own.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
+      localMember.name === acceptorsOf(layout).find((name) => groupView.reportOf(name)?.phase === 'running');
     const facts = this.lastingFacts(groupView, layout);
     const mayPropose = hasQuorum && (isShardedLayout(layout) || version6MemberIn(all) === undefined);
     const wanted = mayPropose
       ? (this.requested(groupView, layout) ??
         (isCoordinator ? automaticStep(groupView, layout, facts) : layout))
       : layout;
-    const ballot = JSON.stringify(own.layoutVote?.promised ?? null);
-    if (ballot !== this.ballot) this.conditions.hasHeld('stalled', false, 0);
+    const ballot = JSON.stringify(localMember.layoutVote?.promised ?? null);
+    if (ballot !== this.ballot) this.conditionTimer.hasHeld('stalled', false, 0);
     this.ballot = ballot;
-    const isStalled = this.conditions.hasHeld(
+    const isStalled = this.conditionTimer.hasHeld(
       'stalled',
-      hasQuorum && own.layoutVote !== undefined,
+      hasQuorum && localMember.layoutVote !== undefined,
       PEER_TIMEOUT_MS,
     );
     const step = decideConsensus({
-      self: own,
+      self: localMember,
       committed: layout,
       reports: all,
       proposal: wanted === layout ? null : wanted,
       mayOutbid: isStalled && (isCoordinator || wanted !== layout),
     });
-    if (step.kind === 'vote') folder.save({ layoutVote: step.vote }, () => undefined);
+    if (step.kind === 'vote') memberDirectory.save({ layoutVote: step.vote }, () => undefined);
     if (step.kind === 'commit') this.commit(group, step.layout);
   }
 
@@ -109,15 +113,15 @@ export class LayoutController {
     this.finish('this member is stopping; try again');
   }
 
-  private lastingFacts(groupView: GroupView, layout: Layout): LastingFacts {
+  private lastingFacts(groupView: GroupView, layout: Layout): SustainedConditions {
     const draining = drainingShards(groupView, layout);
     const drained = layout.shards.filter((shard, index) => {
       const view = groupView.shards[index];
       const isDrained = draining.includes(shard) && hasNoSlots(groupView, view);
-      return this.conditions.hasHeld(describeShard(view), isDrained, PROPAGATION_MS);
+      return this.conditionTimer.hasHeld(describeShard(view), isDrained, PROPAGATION_MS);
     });
     const silent = (isShardedLayout(layout) ? layout.machines : []).filter((name) =>
-      this.conditions.hasHeld(name, groupView.reportOf(name) === undefined, PROPAGATION_MS),
+      this.conditionTimer.hasHeld(name, groupView.reportOf(name) === undefined, PROPAGATION_MS),
     );
     return { drained, silent };
   }
@@ -137,14 +141,14 @@ export class LayoutController {
 
   private commit(group: Group, layout: Layout): void {
     const lines = describeChanges(group.layout, layout);
-    this.folder.save({ group: { ...group, layout }, layoutVote: undefined }, () => {
+    this.memberDirectory.save({ group: { ...group, layout }, layoutVote: undefined }, () => {
       for (const line of lines) this.log.notice(line);
     });
   }
 }
 
 /** The same object if there is none. */
-function automaticStep(groupView: GroupView, layout: Layout, facts: LastingFacts): Layout {
+function automaticStep(groupView: GroupView, layout: Layout, facts: SustainedConditions): Layout {
   const next = convergedLayout(groupView, layout, facts);
   return next === layout ? withNewVoters(layout, groupView.all) : withVoters(next, groupView.all);
 }

@@ -1,9 +1,9 @@
-/** Applies decisions/recovery.ts to one node: carries out `accept-loss`, and reports the slots that no shard has. */
+/** Applies decisions/slot-recovery-plan.ts to one node: carries out `accept-loss`, and reports the slots that no shard has. */
 import type { SlotSet } from '../../cluster/view/slots.js';
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
 import { formatRanges, formatSlots, parseSlots } from '../../cluster/view/slot-ranges.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { rangesTextOf } from '../components/views.js';
+import { rangesTextOf } from '../components/server-view.js';
 import type { LocalView } from '../decisions/local-view.js';
 import {
   areAllSlotsServed,
@@ -13,34 +13,34 @@ import {
   planRecovery,
   unclaimedSlots,
   undecidedShards,
-} from '../decisions/recovery.js';
+} from '../decisions/slot-recovery-plan.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import type { Note } from '../model/note-kinds.js';
-import type { Deadlines } from '../model/schedule.js';
-import { REPORT_EXPIRY_MS } from '../times.js';
+import type { MemberCondition } from '../model/conditions.js';
+import type { Deadlines } from '../model/reconcile-scheduler.js';
+import { REPORT_EXPIRY_MS } from '../timeouts.js';
 
 type Done = (refusal: string | null) => void;
 
 export class SlotRecovery {
-  private readonly conditions: ConditionTimer<'unclaimed'>;
+  private readonly conditionTimer: ConditionTimer<'unclaimed'>;
 
   constructor(
     private readonly server: ServerProcess,
     deadlines: Deadlines,
   ) {
-    this.conditions = new ConditionTimer(deadlines);
+    this.conditionTimer = new ConditionTimer(deadlines);
   }
 
   /**
    * Reports slots that no shard has, but only after a delay: the reports of the two ends of a slot move are from different times, and a new
    * group claims its slots after its start.
    */
-  reconcile({ groupView, shard, own }: LocalView): Note[] {
+  reconcile({ groupView, shard, localServer }: LocalView): MemberCondition[] {
     const isSuspect =
       shard.members.length > 0 && !areAllSlotsServed(groupView) && undecidedShards(groupView).length === 0;
     const unclaimed = isSuspect ? unclaimedSlots(groupView) : null;
     if (
-      !this.conditions.hasHeld('unclaimed', (unclaimed?.size ?? 0) > 0, REPORT_EXPIRY_MS) ||
+      !this.conditionTimer.hasHeld('unclaimed', (unclaimed?.size ?? 0) > 0, REPORT_EXPIRY_MS) ||
       unclaimed === null
     )
       return [];
@@ -59,47 +59,47 @@ export class SlotRecovery {
     }
     if (groupView.shards.some((each) => dataStateOf(groupView, each) === 'empty' && each.servers.length > 0))
       return [];
-    if (groupView.shards.find(({ master }) => master !== null)?.master !== own) return [];
+    if (groupView.shards.find(({ master }) => master !== null)?.master !== localServer) return [];
     // One master reports the lost slots, because the machines that replace those of a lost shard run no server of it yet.
     const text = `No running server has slots ${formatSlots(unclaimed)}.`;
     const detail = `If a disk with them still exists, start its member with it. To give up ${loss}, and then restore them from a backup:`;
-    return [{ kind: 'problem', text, detail, command: `vedette group accept-loss ${own.name}` }];
+    return [{ kind: 'problem', text, detail, command: `vedette group accept-loss ${localServer.name}` }];
   }
 
   /**
    * Makes this server the master of its shard, with the data that it has.
    * @param accepted the slots whose loss was shown to the operator
    */
-  promote({ groupView, shard, own }: LocalView, accepted: string, done: Done): void {
-    if (!own.hasData) return done('it has no data');
-    const plan = planRecovery(groupView, shard, own);
+  promote({ groupView, shard, localServer }: LocalView, accepted: string, done: Done): void {
+    if (!localServer.hasData) return done('it has no data');
+    const plan = planRecovery(groupView, shard, localServer);
     if (typeof plan === 'string') return done(plan);
     const unannounced = plan.lost.difference(parseSlots(accepted));
     if (unannounced.size > 0)
       return done(
         `that would also lose ${describeLostSlots(unannounced)}; run \`vedette group accept-loss\` again`,
       );
-    this.server.order([MEMBER_COMMAND, 'PROMOTE', formatRanges(plan.slots)], done);
+    this.server.sendCommand([MEMBER_COMMAND, 'PROMOTE', formatRanges(plan.slots)], done);
   }
 
   /** Makes this master the owner of slots that no shard has. */
   adopt(local: LocalView, slots: SlotSet, done: Done): void {
-    const objection = this.refusalOfAdoption(local, slots);
-    if (objection === null) this.server.order([MEMBER_COMMAND, 'ADOPT', formatRanges(slots)], done);
-    else done(objection);
+    const refusalReason = this.refusalOfAdoption(local, slots);
+    if (refusalReason === null) this.server.sendCommand([MEMBER_COMMAND, 'ADOPT', formatRanges(slots)], done);
+    else done(refusalReason);
   }
 
-  private refusalOfAdoption({ groupView, shard, own }: LocalView, slots: SlotSet): string | null {
+  private refusalOfAdoption({ groupView, shard, localServer }: LocalView, slots: SlotSet): string | null {
     const nodes = this.server.view?.nodes ?? [];
     const [undecided] = undecidedShards(groupView);
     if (undecided !== undefined) return `${describeShard(undecided)} has no master, and may have these slots`;
-    if (dataStateOf(groupView, shard) === 'led' && shard.master !== own)
+    if (dataStateOf(groupView, shard) === 'led' && shard.master !== localServer)
       return `${shard.leader?.name} is the master of its shard`;
     const unclaimed = unclaimedSlots(groupView);
     if (unclaimed === null || !slots.isSubsetOf(unclaimed))
       return 'a shard has some of these slots, or may have them';
     for (const { name, view } of groupView.servers) {
-      if (view === null || view === own.view) continue;
+      if (view === null || view === localServer.view) continue;
       const node = nodes.find(({ id }) => id === view.node?.id);
       // The servers must have met, because this server's config epoch must exceed the epochs that the others know.
       if (node?.isConnected !== true) return `its server has not met that of ${name} yet`;

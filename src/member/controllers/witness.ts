@@ -3,8 +3,8 @@
  * they send to each other.
  */
 import { dirname, join } from 'node:path';
-import { formatAnswer } from '../../failover/durable/answer.js';
-import { DiskPace } from '../../failover/durable/disk-pace.js';
+import { formatVoterStatus } from '../../failover/durable/voter-status.js';
+import { DiskLatency } from '../../failover/durable/disk-latency.js';
 import {
   allMembers,
   compareRecords,
@@ -15,29 +15,29 @@ import {
 import type { PersistentState } from '../../failover/durable/persistent-state.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
 import { parseVoteRequest, type VoteRequest } from '../../failover/durable/voter.js';
-import { newWitness, witnessAfter, witnessAnswer } from '../../failover/durable/witness.js';
+import { newWitness, witnessAfter, witnessStatus } from '../../failover/durable/witness.js';
 import { versionRefusal } from '../../failover/protocol-version.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import { GroupFile, GroupFileError } from '../../replication/group/group-file.js';
 import { isMemberName, votingMembers, votingWitness, type MemberName } from '../model/member-list.js';
 import type { ControllerContext } from './controller.js';
-import type { Caller } from '../peers/peer-port.js';
+import type { VoteRequester } from '../peers/peer-port.js';
 
 export class Witness {
   /** The member whose machine is silent, although its connection looks open. */
   silentMember: MemberName | null = null;
   private readonly file: GroupFile;
-  private readonly pace = new DiskPace();
+  private readonly pace = new DiskLatency();
   /** The state on disk. */
   private state: PersistentState;
   /** The pending vote requests. The first one waits for a disk write, and the others queue behind it. */
-  private readonly requests: { readonly words: readonly string[]; readonly caller: Caller }[] = [];
+  private readonly requests: { readonly args: readonly string[]; readonly caller: VoteRequester }[] = [];
   private hasWarned = false;
   /** The offset that the master has synced to disk. Kept only in memory, because it changes every second. */
   private masterSyncedOffset: number | undefined;
 
   /** The connection on which the master last sent its membership record. */
-  private masterConnection: Caller | null = null;
+  private masterConnection: VoteRequester | null = null;
 
   /**
    * The member's witness, or null. A former witness keeps voting, because its new server has no vote until it has synchronized the data.
@@ -86,41 +86,41 @@ export class Witness {
   }
 
   /** Handles a vote request (REPLCONF PREPARE). */
-  ask(words: readonly string[], caller: Caller): void {
-    if (this.requests.push({ words, caller }) === 1) this.answerNext();
+  handleRequest(args: readonly string[], caller: VoteRequester): void {
+    if (this.requests.push({ args, caller }) === 1) this.processNextRequest();
   }
 
-  private answerNext(): void {
+  private processNextRequest(): void {
     if (this.requests.length === 0) return;
-    const { words, caller } = this.requests[0];
+    const { args, caller } = this.requests[0];
     const finish = (line: string): void => {
       this.requests.shift();
       caller.reply(line);
-      this.answerNext();
+      this.processNextRequest();
     };
-    const request = words[1] === 'PREPARE' ? parseVoteRequest(words.slice(2)) : null;
+    const request = args[1] === 'PREPARE' ? parseVoteRequest(args.slice(2)) : null;
     if (request === null) return finish('-ERR A witness only votes');
     const unsupported = versionRefusal(request.protocol);
     if (unsupported !== null) return finish(`-OLDRELEASE The candidate ${unsupported}`);
     const next = witnessAfter(this.state, request.term, request.leading, () => this.newId());
     if (request.leading !== null && request.leading.master === next.record?.master)
       this.masterConnection = caller;
-    if (next === this.state) return finish(this.answer(request));
+    if (next === this.state) return finish(this.voteResponse(request));
     const { clock } = this.context.machine.platform;
-    const beganMs = clock.monotonicMs();
+    const startedAtMs = clock.monotonicMs();
     this.file.write(next, (error) => {
-      this.pace.noteWrite(clock.monotonicMs() - beganMs);
+      this.pace.recordWrite(clock.monotonicMs() - startedAtMs);
       if (error !== null && !this.hasWarned)
         this.context.log.warning(`${error}. Until that succeeds, this witness does not vote.`);
       this.hasWarned = error !== null;
       if (error !== null) return finish('-MISCONF This witness cannot write its file');
       this.state = next;
       this.context.onChange();
-      finish(this.answer(request));
+      finish(this.voteResponse(request));
     });
   }
 
-  private answer({ leading, syncedOffset }: VoteRequest): string {
+  private voteResponse({ leading, syncedOffset }: VoteRequest): string {
     const { state, record } = this;
     if (leading !== null && record !== null && compareRecords(leading, record) === 0)
       this.masterSyncedOffset = syncedOffset;
@@ -129,7 +129,7 @@ export class Witness {
     const { self: name, list } = this.context.settings;
     const declaration = { name, wish: { names: votingMembers(list), version: 0 } };
     const isMasterConnected = this.masterConnection?.isGone === false && this.master !== this.silentMember;
-    return `+${formatAnswer({ declaration, isMasterConnected, ...unsaved, ...witnessAnswer(state) })}`;
+    return `+${formatVoterStatus({ declaration, isMasterConnected, ...unsaved, ...witnessStatus(state) })}`;
   }
 
   /**
@@ -155,6 +155,6 @@ export class Witness {
   }
 }
 
-function pathOf({ folder }: ControllerContext): string {
-  return join(dirname(folder.configPath('sentinel')), 'witness.json');
+function pathOf({ memberDirectory }: ControllerContext): string {
+  return join(dirname(memberDirectory.configPath('sentinel')), 'witness.json');
 }

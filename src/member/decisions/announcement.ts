@@ -22,12 +22,12 @@ export function announcementsIn(reports: readonly Report[]): Announcement[] {
  * changes the master.
  */
 export function nextAnnouncement(
-  own: Announcement,
+  current: Announcement,
   others: readonly Announcement[],
   leader: Leader | null,
 ): Announcement {
   const { master, epoch, term } = newestOf(
-    own,
+    current,
     others.filter((each) => each.term !== undefined),
   );
   if (leader === null || term === undefined || leader.term <= term) return { master, epoch, term };

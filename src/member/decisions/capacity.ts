@@ -6,7 +6,7 @@ import { formatBytes } from '../../base/text/format.js';
 import { hostsOf, shardedLayoutOf, type NamedShard, type ShardedLayout } from '../model/layout.js';
 import { dataMembers, type MemberName } from '../model/member-list.js';
 import { idleBytesOf, NO_EVICTION, serverLimitBytes, type MachineMemory } from '../model/memory-budget.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import type { GroupView } from './group-view.js';
 import type { LocalView } from './local-view.js';
 import type { ShardView } from './shard-view.js';
@@ -39,21 +39,25 @@ export function limitOn(
   return memory && serverLimitBytes(memory, divisor, layout?.budgetsFollowLayout === true);
 }
 
-function presentLimitOn(groupView: GroupView, { named }: ShardView, name: MemberName): number | undefined {
-  return limitOn(groupView, name, named?.memoryDivisor ?? 1, shardedLayoutOf(groupView.group));
+function currentLimitOn(
+  groupView: GroupView,
+  { layoutEntry }: ShardView,
+  name: MemberName,
+): number | undefined {
+  return limitOn(groupView, name, layoutEntry?.memoryDivisor ?? 1, shardedLayoutOf(groupView.group));
 }
 
 /** The lowest limit that a server of this shard has, or would have, on any machine; 0 if one is unknown. */
 export function minLimitOf({ groupView, shard }: LocalView): number {
   return dataMembers(groupView.list).reduce(
-    (lowest, name) => Math.min(lowest, presentLimitOn(groupView, shard, name) ?? 0),
+    (lowest, name) => Math.min(lowest, currentLimitOn(groupView, shard, name) ?? 0),
     Infinity,
   );
 }
 
 /** Whether the shard's data exceed the local server's memory limit. A full cache, which stays near its limit, does not. */
-export function exceedsOwnLimit({ groupView, own, shard }: LocalView): boolean {
-  const limitBytes = presentLimitOn(groupView, shard, own.name) ?? Infinity;
+export function exceedsLocalLimit({ groupView, localServer, shard }: LocalView): boolean {
+  const limitBytes = currentLimitOn(groupView, shard, localServer.name) ?? Infinity;
   return EQUAL_LIMIT_SHARE * (shard.master?.usedBytes ?? 0) > limitBytes;
 }
 
@@ -61,14 +65,14 @@ export function exceedsOwnLimit({ groupView, own, shard }: LocalView): boolean {
 export function shortageAt(groupView: GroupView, shard: ShardView, limitBytes: number): string | null {
   const { master } = shard;
   if (master?.usedBytes === undefined || master.usedBytes <= limitBytes) return null;
-  const presentBytes = presentLimitOn(groupView, shard, master.name);
+  const presentBytes = currentLimitOn(groupView, shard, master.name);
   if (limitBytes >= EQUAL_LIMIT_SHARE * (presentBytes ?? 0)) return null;
   return `the data need about ${formatBytes(master.usedBytes)}, and the limit there is ${formatBytes(limitBytes)}`;
 }
 
 /** As {@link shortageAt}, with the limit that the current layout would give a server on this machine. */
 export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberName): string | null {
-  const limitBytes = presentLimitOn(groupView, shard, name);
+  const limitBytes = currentLimitOn(groupView, shard, name);
   return limitBytes === undefined ? null : shortageAt(groupView, shard, limitBytes);
 }
 
@@ -77,28 +81,29 @@ export function shortageOn(groupView: GroupView, shard: ShardView, name: MemberN
  * lower the shard's limit. Therefore a server starts with `NO_EVICTION`, and keeps that while another machine may have a higher limit.
  * As the master it keeps room for the data that it has inherited, until they fit or no machine of the shard has a higher limit.
  */
-export function decideFloor(local: LocalView, floorBytes: number): number {
-  const { groupView, own, shard } = local;
-  const { master, named, members } = shard;
-  const limitBytes = presentLimitOn(groupView, shard, own.name);
+export function decideMemoryFloor(local: LocalView, floorBytes: number): number {
+  const { groupView, localServer, shard } = local;
+  const { master, layoutEntry, members } = shard;
+  const limitBytes = currentLimitOn(groupView, shard, localServer.name);
   if (limitBytes === undefined) return floorBytes;
-  const limits = hostsOf(named ?? { members })
+  const limits = hostsOf(layoutEntry ?? { members })
     .filter((name) => !groupView.list.witnesses.includes(name))
-    .map((name) => presentLimitOn(groupView, shard, name));
+    .map((name) => currentLimitOn(groupView, shard, name));
   const isSmaller = limits.some((each) => limitBytes < EQUAL_LIMIT_SHARE * (each ?? 0));
   if (!isSmaller && !limits.includes(undefined)) return 0;
-  if (master !== own) return isSmaller ? NO_EVICTION : floorBytes;
-  if (own.usedBytes === undefined) return floorBytes;
-  const neededBytes = Math.ceil(FLOOR_MARGIN * own.usedBytes);
+  if (master !== localServer) return isSmaller ? NO_EVICTION : floorBytes;
+  if (localServer.usedBytes === undefined) return floorBytes;
+  const neededBytes = Math.ceil(FLOOR_MARGIN * localServer.usedBytes);
   if (neededBytes <= limitBytes) return 0;
   if (floorBytes !== NO_EVICTION) return floorBytes;
-  return isSmaller || exceedsOwnLimit(local) ? neededBytes : 0;
+  return isSmaller || exceedsLocalLimit(local) ? neededBytes : 0;
 }
 
 /** Why this machine must not get a server of the shard; null if it may. */
 export function shortageForMove(groupView: GroupView, shard: ShardView, name: MemberName): string | null {
   const hosted = groupView.shards.filter(
-    (each) => each === shard || (each.named?.target.includes(name) === true && each.members.includes(name)),
+    (each) =>
+      each === shard || (each.layoutEntry?.target.includes(name) === true && each.members.includes(name)),
   );
   const neededBytes = hosted.reduce(
     (sum, { master }) => sum + (master?.usedBytes ?? 0),
@@ -109,7 +114,8 @@ export function shortageForMove(groupView: GroupView, shard: ShardView, name: Me
     return `${hosted.length} servers and their data need about ${formatBytes(neededBytes)}, and the machine has ${formatBytes(totalBytes)}`;
   // A replica evicts nothing, and a small one is better than a lost one.
   const isReplicaLost = shard.members.some(
-    (member) => shard.named?.target.includes(member) === false && groupView.reportOf(member) === undefined,
+    (member) =>
+      shard.layoutEntry?.target.includes(member) === false && groupView.reportOf(member) === undefined,
   );
   return isReplicaLost ? null : shortageOn(groupView, shard, name);
 }
@@ -119,16 +125,18 @@ export function blockedMoveOf(
   groupView: GroupView,
   shard: ShardView,
 ): { readonly named: NamedShard; readonly machine: MemberName; readonly shortage: string } | null {
-  const { named } = shard;
-  if (named === undefined) return null;
-  for (const machine of named.target) {
-    const shortage = named.members.includes(machine) ? null : shortageForMove(groupView, shard, machine);
-    if (shortage !== null) return { named, machine, shortage };
+  const { layoutEntry } = shard;
+  if (layoutEntry === undefined) return null;
+  for (const machine of layoutEntry.target) {
+    const shortage = layoutEntry.members.includes(machine)
+      ? null
+      : shortageForMove(groupView, shard, machine);
+    if (shortage !== null) return { named: layoutEntry, machine, shortage };
   }
   return null;
 }
 
-export function memoryNote(name: MemberName, shortage: string): Note {
+export function lowMemoryCondition(name: MemberName, shortage: string): MemberCondition {
   return {
     kind: 'weakness',
     text: `${name} has too little memory to become the master.`,
@@ -136,7 +144,7 @@ export function memoryNote(name: MemberName, shortage: string): Note {
   };
 }
 
-export function floorNote(name: MemberName): Note {
+export function overLimitCondition(name: MemberName): MemberCondition {
   return {
     kind: 'weakness',
     text: `${name} has more data than its memory limit allows.`,
@@ -148,7 +156,7 @@ export function floorNote(name: MemberName): Note {
  * Why a machine cannot run the servers that a new layout adds to it; null if all can.
  * @param dataBytesOf the memory that the data of a shard will need
  */
-export function crowdedMachine(
+export function overcommitReason(
   groupView: GroupView,
   layout: ShardedLayout,
   next: ShardedLayout,

@@ -11,29 +11,36 @@ import type { GroupView } from './group-view.js';
 import { acceptorsOf } from './layout-consensus.js';
 
 /** `hand-over`: a leaving master first switches over, because a master never removes its own vote. */
-export type DepartureStep = 'stay' | 'hand-over' | 'leave';
+export type DepartureStep = 'stay' | 'switchover' | 'leave';
 
 /** @param successors the members of the new list without this member, all of which have that list */
 export function decideDeparture(groupView: GroupView, successors: readonly Report[]): DepartureStep {
-  const { own, group } = groupView;
+  const { localMember, group } = groupView;
   const [{ list }] = successors;
   const sharded = shardedLayoutOf(group);
   // The layout keeps a member until its shards have committed membership records without it.
   if (sharded !== null)
-    return acceptorsOf(sharded).includes(own.name) || own.servers.length > 0 ? 'stay' : 'leave';
-  const hasPlace = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
-  const copies = successors.filter(({ name }) =>
-    list.isCluster ? hasPlace(name) : !list.witnesses.includes(name),
+    return acceptorsOf(sharded).includes(localMember.name) || localMember.servers.length > 0
+      ? 'stay'
+      : 'leave';
+  const isInLayout = (name: MemberName): boolean => shardOf(group.layout, name) !== undefined;
+  const dataServers = successors.filter(({ name }) =>
+    list.isCluster ? isInLayout(name) : !list.witnesses.includes(name),
   );
   const isInSync = (name: MemberName): boolean => groupView.shardOf({ name })?.isInSync(name) === true;
-  if (own.list.names.length === 1 || hasPlace(own.name) || !copies.every(({ name }) => isInSync(name)))
+  if (
+    localMember.list.names.length === 1 ||
+    isInLayout(localMember.name) ||
+    !dataServers.every(({ name }) => isInSync(name))
+  )
     return 'stay';
-  const [server] = own.servers;
+  const [server] = localMember.servers;
   // A single remaining data member cannot elect itself, so a master whose switchover has failed restarts and tries again.
   const mayLead = server.hasData && (server.view?.master ?? null) === null && group.size.acknowledgements > 0;
-  const lacksSuccessor = mayLead && copies.length === 1 && !groupView.shards[0].isLeader(copies[0].name);
-  if (!lacksSuccessor && !mayHaveVote(groupView, list, own.name)) return 'leave';
-  return (list.isCluster ? hasSlots(server) : server.view?.isLeading === true) ? 'hand-over' : 'stay';
+  const lacksSuccessor =
+    mayLead && dataServers.length === 1 && !groupView.shards[0].isLeader(dataServers[0].name);
+  if (!lacksSuccessor && !mayHaveVote(groupView, list, localMember.name)) return 'leave';
+  return (list.isCluster ? hasSlots(server) : server.view?.isLeading === true) ? 'switchover' : 'stay';
 }
 
 /**

@@ -5,29 +5,34 @@
  * be restored into running servers, so if one exists the group forms, but is *withheld* from clients.
  */
 import { shortId } from '../../replication/dataset/identity.js';
-import type { Sign } from '../model/dataset.js';
+import type { DataEvidence } from '../model/dataset.js';
 import type { MemberName } from '../model/member-list.js';
-import { waiting, type Note } from '../model/note-kinds.js';
+import { waiting, type MemberCondition } from '../model/conditions.js';
 import { hasData, type Report } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 
 export const WITHHELD = 'The group is new and empty, and serves no data';
-export const REMOUNT = 'If the members have started without their volumes, restart them with those.';
+export const REMOUNT_ADVICE = 'If the members have started without their volumes, restart them with those.';
 
 /** Why these members must not found a group yet; empty if they may. */
-export function foundingObstacles(reports: readonly Report[]): Note[] {
-  const signs = signsIn(reports);
+export function foundingBlockers(reports: readonly Report[]): MemberCondition[] {
+  const signs = evidenceIn(reports);
   const files = signs.filter(({ kind }) => kind === 'file');
   const detail =
     'No group forms until such files are moved away. To load them, use the names of --config: dump.rdb, or appendonlydir/. To start without them:';
   if (files.length > 0)
-    return files.map(({ text }) => ({ kind: 'problem', text, detail, command: startEmpty(reports[0].name) }));
+    return files.map(({ text }) => ({
+      kind: 'problem',
+      text,
+      detail,
+      command: startEmptyCommand(reports[0].name),
+    }));
   return signs.filter(({ kind }) => kind === 'unread').map(({ text }) => waiting(text));
 }
 
 /** The evidence of existing data because of which a new group is withheld from clients; undefined if there is none. */
-export function signsAtFounding(reports: readonly Report[]): Sign[] | undefined {
-  const signs = signsIn(reports);
+export function evidenceAtFounding(reports: readonly Report[]): DataEvidence[] | undefined {
+  const signs = evidenceIn(reports);
   return signs.length === 0 ? undefined : signs;
 }
 
@@ -35,7 +40,7 @@ export function signsAtFounding(reports: readonly Report[]): Sign[] | undefined 
  * The evidence of existing data for a withheld group. A backup that was seen once stays evidence, because its location may have been
  * unmounted too.
  */
-export function presentSigns({ group, all }: GroupView): Sign[] {
+export function currentEvidence({ group, all }: GroupView): DataEvidence[] {
   const seen = (group.signs ?? []).filter(({ kind }) => kind === 'backup');
   const signs = [...all.flatMap((report) => report.signs ?? []), ...seen];
   const found = signs.filter(({ kind }) => kind === 'backup');
@@ -43,30 +48,30 @@ export function presentSigns({ group, all }: GroupView): Sign[] {
 }
 
 /** Whether every member has read its backup location by now, and none has found data. */
-export function isCleared(groupView: GroupView): boolean {
-  return groupView.agreementOn(groupView.list) !== null && presentSigns(groupView).length === 0;
+export function isConfirmedEmpty(groupView: GroupView): boolean {
+  return groupView.agreementOn(groupView.list) !== null && currentEvidence(groupView).length === 0;
 }
 
-export function withheldNotes(groupView: GroupView): Note[] {
-  const { name } = groupView.own;
-  const signs = presentSigns(groupView);
+export function withheldConditions(groupView: GroupView): MemberCondition[] {
+  const { name } = groupView.localMember;
+  const signs = currentEvidence(groupView);
   const location = signs.find(({ kind }) => kind === 'backup')?.location;
   const choice =
     location === undefined
       ? 'It starts when all members have found their backup location empty.'
-      : `${REMOUNT} Otherwise restore the backup with \`vedette restore --from ${location} ${name}\`.`;
-  const text = [`${WITHHELD}.`, ...signs.map((sign) => sign.text)].join(' ');
-  return [{ kind: 'dataset', text, detail: `${choice} To start empty:`, command: startEmpty(name) }];
+      : `${REMOUNT_ADVICE} Otherwise restore the backup with \`vedette restore --from ${location} ${name}\`.`;
+  const text = [`${WITHHELD}.`, ...signs.map((evidence) => evidence.text)].join(' ');
+  return [{ kind: 'dataset', text, detail: `${choice} To start empty:`, command: startEmptyCommand(name) }];
 }
 
 /** @param datasets those that the waiting sidecars have served */
-export function sidecarNotes(name: MemberName, datasets: readonly string[]): Note[] {
+export function sidecarConditions(name: MemberName, datasets: readonly string[]): MemberCondition[] {
   if (datasets.length === 0) return [];
   return [
     {
       kind: 'dataset',
       text: `Sidecars refuse this group, because they have served dataset ${datasets.map(shortId).join(' and ')}.`,
-      detail: `${REMOUNT} To let the sidecars serve this group:`,
+      detail: `${REMOUNT_ADVICE} To let the sidecars serve this group:`,
       command: `vedette group adopt-sidecars ${name}`,
     },
   ];
@@ -86,7 +91,7 @@ export function mayServe(served: string | null, offered: string, { identity, isE
 }
 
 /** The condition that a sidecar logs, and puts into its error replies, while it refuses a group's dataset. */
-export function otherDatasetNote(name: MemberName, offered: string, served: string): Note {
+export function otherDatasetCondition(name: MemberName, offered: string, served: string): MemberCondition {
   return {
     kind: 'problem',
     text: `This proxy has served dataset ${shortId(served)}, but ${name} has dataset ${shortId(offered)}.`,
@@ -95,12 +100,12 @@ export function otherDatasetNote(name: MemberName, offered: string, served: stri
   };
 }
 
-export function startEmpty(name: MemberName): string {
+export function startEmptyCommand(name: MemberName): string {
   return `vedette group start-empty ${name}`;
 }
 
 /** The evidence of existing data that is relevant to a founding. Backups are ignored if the group is founded with data. */
-function signsIn(reports: readonly Report[]): Sign[] {
+function evidenceIn(reports: readonly Report[]): DataEvidence[] {
   if (reports.some(({ isEphemeral }) => isEphemeral === true)) return [];
   const ignoresFiles = reports.some((report) => report.ignoresFiles === true);
   const isEmpty = !reports.some(hasData);
@@ -108,7 +113,9 @@ function signsIn(reports: readonly Report[]): Sign[] {
   return signs.filter(({ kind }) => (kind === 'file' ? !ignoresFiles : isEmpty));
 }
 
-function distinct(signs: readonly Sign[]): Sign[] {
-  const keyOf = ({ kind, location, text }: Sign): string => `${kind} ${location ?? text}`;
-  return signs.filter((sign, index) => signs.findIndex((each) => keyOf(each) === keyOf(sign)) === index);
+function distinct(signs: readonly DataEvidence[]): DataEvidence[] {
+  const keyOf = ({ kind, location, text }: DataEvidence): string => `${kind} ${location ?? text}`;
+  return signs.filter(
+    (evidence, index) => signs.findIndex((each) => keyOf(each) === keyOf(evidence)) === index,
+  );
 }

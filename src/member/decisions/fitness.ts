@@ -1,18 +1,18 @@
 /** Rates each server of a group or shard as a potential master, and decides when a degraded master switches over. Pure. */
-import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
+import { MAX_ELECTION_PENALTY } from '../../base/config/directives/replication.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import { WEAKNESSES, type Fitness, type Report, type Weakness } from '../model/report.js';
-import { HARMFUL_DELAYS_MS } from '../times.js';
-import type { Links } from './links.js';
+import { HARMFUL_DELAYS_MS } from '../timeouts.js';
+import type { LinkHealth } from './link-health.js';
 import type { LocalView } from './local-view.js';
 
 /** A delay is significantly shorter than another one if they differ by this factor. Servers on one overloaded machine differ by less. */
-export const CLEAR_FACTOR = 4;
+export const SIGNIFICANT_FACTOR = 4;
 
-export type Copy = Pick<Report, 'name'> & Fitness;
+export type ServerFitness = Pick<Report, 'name'> & Fitness;
 
-export interface HandOver {
+export interface SwitchoverDecision {
   readonly successor: MemberName;
   readonly weakness: Exclude<Weakness, 'link' | 'clock'>;
 }
@@ -21,15 +21,16 @@ export function weaknessesOf({ delaysMs }: Fitness, all: readonly Fitness[]): We
   const isHarmful = (weakness: Weakness): boolean => delaysMs[weakness] >= HARMFUL_DELAYS_MS[weakness];
   // Distance is a weakness only relative to other members, because a group may span a continent on purpose. A member that is starved of CPU
   // measures long round trips wherever it is.
-  const isApart =
-    !isHarmful('cpu') && all.some((other) => CLEAR_FACTOR * other.delaysMs.distance <= delaysMs.distance);
-  return WEAKNESSES.filter((weakness) => isHarmful(weakness) && (weakness !== 'distance' || isApart));
+  const isOutlier =
+    !isHarmful('cpu') &&
+    all.some((other) => SIGNIFICANT_FACTOR * other.delaysMs.distance <= delaysMs.distance);
+  return WEAKNESSES.filter((weakness) => isHarmful(weakness) && (weakness !== 'distance' || isOutlier));
 }
 
 /** The server's election penalty (`durable-handicap`). It grows by one when the delays double. */
-export function handicapOf({ delaysMs }: Pick<Fitness, 'delaysMs'>): number {
+export function electionPenaltyOf({ delaysMs }: Pick<Fitness, 'delaysMs'>): number {
   const harm = WEAKNESSES.reduce((sum, each) => sum + delaysMs[each] / HARMFUL_DELAYS_MS[each], 0);
-  return Math.min(GREATEST_HANDICAP, Math.round(Math.log2(1 + CLEAR_FACTOR * harm)));
+  return Math.min(MAX_ELECTION_PENALTY, Math.round(Math.log2(1 + SIGNIFICANT_FACTOR * harm)));
 }
 
 /**
@@ -37,12 +38,12 @@ export function handicapOf({ delaysMs }: Pick<Fitness, 'delaysMs'>): number {
  * @param accepted the weaknesses that the master already had when an operator chose it
  * @param fitsLayout whether the masters of a cluster are spread evenly with this successor
  */
-export function decideHandOver(
-  master: Copy,
-  replicas: readonly Copy[],
+export function decideSwitchover(
+  master: ServerFitness,
+  replicas: readonly ServerFitness[],
   accepted: readonly Weakness[],
   fitsLayout: (successor: MemberName) => boolean,
-): HandOver | null {
+): SwitchoverDecision | null {
   const all = [master, ...replicas];
   for (const weakness of weaknessesOf(master, all)) {
     // The replicas act on bad links themselves, and a master's clock is corrected.
@@ -56,7 +57,7 @@ export function decideHandOver(
     const best = replicas
       .filter((each) => each.yieldedFor === undefined && isClearlyBetter(each, master, weakness, all))
       .filter((each) => each.priority !== 0 && comparePreferences(each, master) <= 0 && fitsLayout(each.name))
-      .sort((a, b) => comparePreferences(a, b) || handicapOf(a) - handicapOf(b))
+      .sort((a, b) => comparePreferences(a, b) || electionPenaltyOf(a) - electionPenaltyOf(b))
       .at(0);
     if (best !== undefined) return { successor: best.name, weakness };
   }
@@ -64,10 +65,10 @@ export function decideHandOver(
 }
 
 /** The best replica to succeed a master whose data differ from those of the majority. Priorities and zones do not protect such a master. */
-export function successorOfOutvoted(replicas: readonly Copy[]): MemberName | undefined {
+export function successorOfOutvoted(replicas: readonly ServerFitness[]): MemberName | undefined {
   return replicas
     .filter(({ priority }) => priority !== 0)
-    .sort((a, b) => comparePreferences(a, b) || handicapOf(a) - handicapOf(b))
+    .sort((a, b) => comparePreferences(a, b) || electionPenaltyOf(a) - electionPenaltyOf(b))
     .at(0)?.name;
 }
 
@@ -75,24 +76,38 @@ export function successorOfOutvoted(replicas: readonly Copy[]): MemberName | und
  * The replicas that should replace a master with bad links, the best one first. As in an election, priorities and zones do not protect that
  * master.
  */
-export function rankSuccessors(master: MemberName, copies: readonly Copy[], links: Links): MemberName[] {
+export function rankSuccessors(
+  master: MemberName,
+  servers: readonly ServerFitness[],
+  links: LinkHealth,
+): MemberName[] {
   if (links.inboundDelayMs(master) === 0) return [];
-  return copies
+  return servers
     .filter(({ name, priority }) => name !== master && priority !== 0 && links.isClearlyBetter(name, master))
-    .sort((a, b) => comparePreferences(a, b) || handicapOf(a) - handicapOf(b) || (a.name < b.name ? -1 : 1))
+    .sort(
+      (a, b) =>
+        comparePreferences(a, b) || electionPenaltyOf(a) - electionPenaltyOf(b) || (a.name < b.name ? -1 : 1),
+    )
     .map(({ name }) => name);
 }
 
 /** Whether this member's priority, links or clock rule out a voluntary switchover to it. */
-export function isFaulty({ own, links }: LocalView): boolean {
-  if (own.fitness?.priority === 0) return true;
-  return links.isSuspect(own.name) || (own.fitness?.delaysMs.clock ?? 0) >= HARMFUL_DELAYS_MS.clock;
+export function isFaulty({ localServer, links }: LocalView): boolean {
+  if (localServer.fitness?.priority === 0) return true;
+  return (
+    links.isSuspect(localServer.name) || (localServer.fitness?.delaysMs.clock ?? 0) >= HARMFUL_DELAYS_MS.clock
+  );
 }
 
 /** Whether the replica is far better than the master in this weakness, and has no weakness that the master lacks. */
-function isClearlyBetter(replica: Copy, master: Copy, weakness: Weakness, all: readonly Copy[]): boolean {
+function isClearlyBetter(
+  replica: ServerFitness,
+  master: ServerFitness,
+  weakness: Weakness,
+  all: readonly ServerFitness[],
+): boolean {
   return (
-    CLEAR_FACTOR * replica.delaysMs[weakness] <= master.delaysMs[weakness] &&
+    SIGNIFICANT_FACTOR * replica.delaysMs[weakness] <= master.delaysMs[weakness] &&
     weaknessesOf(replica, all).every((each) => each !== weakness && weaknessesOf(master, all).includes(each))
   );
 }
@@ -104,19 +119,21 @@ function comparePreferences(a: Fitness, b: Fitness): number {
 }
 
 /** A distant replica is not reported if the settings prefer another server as the master, because it is far away on purpose. */
-export function isWorthNote(
+export function isWorthReporting(
   weakness: Weakness,
-  own: Copy,
-  peers: readonly Copy[],
+  localServer: ServerFitness,
+  peers: readonly ServerFitness[],
   isMaster: boolean,
 ): boolean {
-  return weakness !== 'distance' || isMaster || !peers.some((peer) => comparePreferences(peer, own) < 0);
+  return (
+    weakness !== 'distance' || isMaster || !peers.some((peer) => comparePreferences(peer, localServer) < 0)
+  );
 }
 
-export function weaknessNote(
-  { name, delaysMs, clockCorrectionMs = 0 }: Copy,
+export function weaknessCondition(
+  { name, delaysMs, clockCorrectionMs = 0 }: ServerFitness,
   weakness: Exclude<Weakness, 'link'>,
-): Note {
+): MemberCondition {
   const ms = `about ${delaysMs[weakness]} ms`;
   switch (weakness) {
     case 'cpu':

@@ -6,15 +6,15 @@
  * cannot help to found a second group.
  */
 import { majorityOf } from '../../failover/vote-count.js';
-import type { Contacts } from '../model/contact.js';
+import type { Contacts } from '../model/peer-contact.js';
 import type { Keyring } from '../model/keyring.js';
 import { shardedLayoutOf } from '../model/layout.js';
 import { dataMembers, describeList, isSharded, type MemberName } from '../model/member-list.js';
-import { waiting, waitingFor, type Note } from '../model/note-kinds.js';
+import { waiting, waitingFor, type MemberCondition } from '../model/conditions.js';
 import { hasData, type Group, type Report } from '../model/report.js';
 
 export type Formation =
-  | { readonly kind: 'wait'; readonly notes: readonly Note[] }
+  | { readonly kind: 'wait'; readonly conditions: readonly MemberCondition[] }
   /** All members are ready to found the group, and each must report this roster. The founder waits until they do. */
   | { readonly kind: 'agree'; readonly roster: string }
   | { readonly kind: 'found'; readonly roster: string; readonly reports: readonly Report[] }
@@ -22,37 +22,39 @@ export type Formation =
   | { readonly kind: 'conflict'; readonly reason: string };
 
 export function decideFormation(
-  own: Report,
+  localMember: Report,
   contacts: Contacts,
   digest: (text: string) => string,
 ): Formation {
-  const { list } = own;
-  const joining = findGroup(own, contacts);
+  const { list } = localMember;
+  const joining = findGroup(localMember, contacts);
   if (joining !== null) return joining;
-  const notes = list.names.flatMap((name) => (name === own.name ? [] : obstacleAt(name, own, contacts)));
-  if (notes.length > 0) return { kind: 'wait', notes };
+  const conditions = list.names.flatMap((name) =>
+    name === localMember.name ? [] : blockersAt(name, localMember, contacts),
+  );
+  if (conditions.length > 0) return { kind: 'wait', conditions };
 
-  const reports = list.names.map((name) => reportOf(contacts, name) ?? own);
+  const reports = list.names.map((name) => reportOf(contacts, name) ?? localMember);
   const sorted = dataMembers(list)
     .sort()
-    .map((name) => reportOf(contacts, name) ?? own);
+    .map((name) => reportOf(contacts, name) ?? localMember);
   const withData = sorted.filter(hasData);
   if (withData.length > 1) {
     const names = withData.map(({ name }) => name).join(' and ');
     const reason = `${names} all have existing data. Keep the data of one member, and empty the other data directories.`;
-    return hasData(own)
+    return hasData(localMember)
       ? { kind: 'conflict', reason }
-      : { kind: 'wait', notes: [{ kind: 'problem', text: reason }] };
+      : { kind: 'wait', conditions: [{ kind: 'problem', text: reason }] };
   }
   const founder = withData.at(0) ?? sorted.find(({ hasSource }) => hasSource) ?? sorted[0];
-  if (founder.hasSource) return { kind: 'wait', notes: [unfinishedCopy(founder.name)] };
+  if (founder.hasSource) return { kind: 'wait', conditions: [unfinishedMigrationCondition(founder.name)] };
   const runs = reports.map(({ name, runId }) => `${name} ${runId}`).sort();
   const roster = digest([founder.name, ...runs].join());
-  const isAgreed = reports.every((report) => report === own || report.roster === roster);
-  return founder === own && isAgreed ? { kind: 'found', roster, reports } : { kind: 'agree', roster };
+  const isAgreed = reports.every((report) => report === localMember || report.roster === roster);
+  return founder === localMember && isAgreed ? { kind: 'found', roster, reports } : { kind: 'agree', roster };
 }
 
-function unfinishedCopy(name: MemberName): Note {
+function unfinishedMigrationCondition(name: MemberName): MemberCondition {
   return {
     kind: 'problem',
     text: `${name} has a replica's copy of a server that may have later writes.`,
@@ -62,7 +64,7 @@ function unfinishedCopy(name: MemberName): Note {
 }
 
 /** Decides about joining the group of another member; null if no other member has a group. */
-function findGroup(own: Report, contacts: Contacts): Formation | null {
+function findGroup(localMember: Report, contacts: Contacts): Formation | null {
   const offers = [...contacts.values()].flatMap((contact) => {
     if (contact.kind !== 'answered' || contact.report.group === null || contact.secret === null) return [];
     return [
@@ -76,37 +78,42 @@ function findGroup(own: Report, contacts: Contacts): Formation | null {
   });
   if (offers.length === 0) return null;
   // Waits until all members were tried, because one of them may reveal that the first offer comes from the data directory of another group.
-  if ([...contacts.values()].some(({ kind }) => kind === 'untried')) return { kind: 'wait', notes: [] };
+  if ([...contacts.values()].some(({ kind }) => kind === 'untried')) return { kind: 'wait', conditions: [] };
   const countOf = ({ id }: Group): number => offers.filter(({ group }) => group.id === id).length;
   const best = offers.reduce((a, b) => (countOf(b.group) > countOf(a.group) ? b : a));
   if (countOf(best.group) < majorityOf(offers.length)) {
     const names = offers.map(({ report }) => report.name).join(' and ');
-    return { kind: 'wait', notes: [{ kind: 'problem', text: `${names} belong to different groups.` }] };
+    return { kind: 'wait', conditions: [{ kind: 'problem', text: `${names} belong to different groups.` }] };
   }
   const { name, list } = best.report;
-  if (list.isCluster !== own.list.isCluster || (shardedLayoutOf(best.group) !== null) !== isSharded(own.list))
-    return { kind: 'wait', notes: [differentLists(own, best.report)] };
-  if (!hasData(own)) return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
+  if (
+    list.isCluster !== localMember.list.isCluster ||
+    (shardedLayoutOf(best.group) !== null) !== isSharded(localMember.list)
+  )
+    return { kind: 'wait', conditions: [differentListsCondition(localMember, best.report)] };
+  if (!hasData(localMember))
+    return { kind: 'join', group: best.group, secret: best.secret, keyring: best.keyring };
   const reason = `${name} already belongs to a group, whose data would replace this member's. To join it, empty this member's data directory. If this member has only lost its member/ subdirectory, restore that instead, because it may have the group's last writes.`;
   return { kind: 'conflict', reason };
 }
 
-function obstacleAt(name: MemberName, own: Report, contacts: Contacts): Note[] {
+function blockersAt(name: MemberName, localMember: Report, contacts: Contacts): MemberCondition[] {
   const contact = contacts.get(name);
   if (contact === undefined || contact.kind === 'untried') return [waiting(`Waiting for ${name}.`)];
   if (contact.kind !== 'answered') return [waitingFor(name, contact)];
   const { report } = contact;
-  if (describeList(report.list) !== describeList(own.list)) return [differentLists(own, report)];
+  if (describeList(report.list) !== describeList(localMember.list))
+    return [differentListsCondition(localMember, report)];
   if (report.group !== null) return [waiting(`Waiting for ${name} to admit this member.`)];
-  if (report.list.shardCount !== own.list.shardCount) {
-    const text = `The numbers of shards differ: ${name} has --shards ${report.list.shardCount}, and ${own.name} has --shards ${own.list.shardCount}.`;
+  if (report.list.shardCount !== localMember.list.shardCount) {
+    const text = `The numbers of shards differ: ${name} has --shards ${report.list.shardCount}, and ${localMember.name} has --shards ${localMember.list.shardCount}.`;
     return [{ kind: 'lists-differ', text }];
   }
   return report.phase === 'running' ? [] : [waiting(`Waiting for ${name}: it is stopping.`)];
 }
 
-export function differentLists(own: Report, other: Report): Note {
-  const text = `The lists of members differ: ${other.name} has ${describeList(other.list)}, and ${own.name} has ${describeList(own.list)}.`;
+export function differentListsCondition(localMember: Report, other: Report): MemberCondition {
+  const text = `The lists of members differ: ${other.name} has ${describeList(other.list)}, and ${localMember.name} has ${describeList(localMember.list)}.`;
   return { kind: 'lists-differ', text };
 }
 

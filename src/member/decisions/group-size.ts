@@ -7,16 +7,16 @@
 import type { GroupRecord } from '../../failover/durable/group-record.js';
 import { majorityOf } from '../../failover/vote-count.js';
 import { dataMembers, votingWitness, type MemberList } from '../model/member-list.js';
-import { waiting, type Note } from '../model/note-kinds.js';
+import { waiting, type MemberCondition } from '../model/conditions.js';
 import type { Group, GroupSize, ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import type { ShardView } from './shard-view.js';
 
 export function sizeOf(list: MemberList): GroupSize {
-  const copies = dataMembers(list).length;
+  const dataMemberCount = dataMembers(list).length;
   const quorum = majorityOf(list.names.length);
-  if (list.isCluster || copies === 2) return { acknowledgements: 1, quorum };
-  return { acknowledgements: Math.floor((copies - 1) / 2), quorum };
+  if (list.isCluster || dataMemberCount === 2) return { acknowledgements: 1, quorum };
+  return { acknowledgements: Math.floor((dataMemberCount - 1) / 2), quorum };
 }
 
 const NOT_YET_DURABLE = 'Durable mode is not enabled yet, so there is no automatic failover.';
@@ -26,23 +26,23 @@ function isNotYetDurable(list: MemberList, group: Group | null): boolean {
 }
 
 /** The condition of a group that has grown beyond one member, but is not durable yet. */
-export function plainGroupNotes({ list, group }: GroupView): Note[] {
+export function nonDurableConditions({ list, group }: GroupView): MemberCondition[] {
   const detail = 'It is enabled once all members are running with this member list and this release.';
   return isNotYetDurable(list, group) ? [waiting(NOT_YET_DURABLE, detail)] : [];
 }
 
 /** Describes the guarantees of a group with this member list, for the log. */
-export function promiseOf(list: MemberList, group: Group | null): string {
+export function describeGuarantees(list: MemberList, group: Group | null): string {
   if (isNotYetDurable(list, group)) return NOT_YET_DURABLE;
-  const copies = dataMembers(list).length;
+  const dataMemberCount = dataMembers(list).length;
   const { acknowledgements } = sizeOf(list);
   if (list.isCluster) return 'In each shard one member may fail, and no acknowledged write is lost.';
-  if (copies === 1) return 'This group has one copy of the data, and no failover.';
+  if (dataMemberCount === 1) return 'This group has one copy of the data, and no failover.';
   if (votingWitness(list) !== null)
     return 'With two data members and a witness any one member may fail, and no acknowledged write is lost.';
-  if (copies === 2)
+  if (dataMemberCount === 2)
     return 'With two members no acknowledged write is lost, but clients need both. A third member allows a failover.';
-  return `${acknowledgements} of the ${copies} data members may fail, and no acknowledged write is lost.`;
+  return `${acknowledgements} of the ${dataMemberCount} data members may fail, and no acknowledged write is lost.`;
 }
 
 export function nextSize(groupView: GroupView, record: GroupRecord | null): GroupSize {
@@ -70,22 +70,23 @@ export function isRaisingAcknowledgements(groupView: GroupView): boolean {
 }
 
 function maySwitchMode(groupView: GroupView): boolean {
-  const { own, list } = groupView;
+  const { localMember, list } = groupView;
   const [shard] = groupView.shards;
   const wanted = sizeOf(list).acknowledgements;
   const servers = agreedServers(groupView);
   if (servers === null) return false;
-  const isMaster = shard.viewOf(own.name)?.isLeading === true;
+  const isMaster = shard.viewOf(localMember.name)?.isLeading === true;
   // The master disables durable mode first and enables it last, so that it refuses no write. Without durable mode the announced master
   // restarts as the master, so this master must be announced before it writes alone.
   if (wanted === 0)
     return (
-      (isMaster && own.sentinel?.master === own.name) ||
+      (isMaster && localMember.sentinel?.master === localMember.name) ||
       servers.some(({ name, view }) => shard.isLeader(name) && view?.acknowledgements === 0)
     );
   return (
     canRaiseTo(wanted, shard, servers) &&
-    (!isMaster || servers.every(({ name, view }) => name === own.name || view?.acknowledgements === wanted))
+    (!isMaster ||
+      servers.every(({ name, view }) => name === localMember.name || view?.acknowledgements === wanted))
   );
 }
 
@@ -95,11 +96,12 @@ function agreedServers({ list, expectedServers }: GroupView): ServerReport[] | n
 }
 
 function canRaiseTo(wanted: number, shard: ShardView, servers: readonly ServerReport[]): boolean {
-  const followsPlainMaster = ({ view }: ServerReport): boolean =>
+  const followsNonDurableMaster = ({ view }: ServerReport): boolean =>
     servers.some((other) => other.name === view?.master && other.view?.acknowledgements === 0);
   // A replica that is durable already cannot be in sync before its master is durable.
   return servers.every(
     (server) =>
-      shard.isInSync(server.name) || (server.view?.acknowledgements === wanted && followsPlainMaster(server)),
+      shard.isInSync(server.name) ||
+      (server.view?.acknowledgements === wanted && followsNonDurableMaster(server)),
   );
 }

@@ -17,14 +17,14 @@ import { majorityOf } from '../../failover/vote-count.js';
 export function decideCorrection(
   voterCount: number,
   offsetsMs: readonly number[],
-  presentMs: number | null,
+  currentMs: number | null,
 ): number | null {
   const clocksMs = [0, ...offsetsMs].sort((a, b) => a - b);
   const majority = majorityOf(voterCount);
-  if (clocksMs.length < majority) return presentMs;
+  if (clocksMs.length < majority) return currentMs;
   const [earliestMs, latestMs] = [clocksMs[clocksMs.length - majority], clocksMs[majority - 1]];
-  const wantedMs = Math.min(latestMs, Math.max(earliestMs, presentMs ?? -Infinity));
+  const wantedMs = Math.min(latestMs, Math.max(earliestMs, currentMs ?? -Infinity));
   if (Math.abs(wantedMs) <= CLOCK_TOLERANCE_MS) return 0;
-  const keptMs = presentMs ?? 0;
+  const keptMs = currentMs ?? 0;
   return Math.abs(wantedMs - keptMs) <= 2 * CLOCK_TOLERANCE_MS ? keptMs : Math.round(wantedMs);
 }

@@ -1,7 +1,7 @@
 /** The group view: the members, the shards and their health, as a pure function of the members' latest reports. All other decisions read it. */
 import { invariant } from '../../failover/durable/invariant.js';
 import { majorityOf } from '../../failover/vote-count.js';
-import type { Contact, Contacts } from '../model/contact.js';
+import type { Contact, Contacts } from '../model/peer-contact.js';
 import { hostsOf, isSameShard, shardedLayoutOf, type NamedShard, type Shard } from '../model/layout.js';
 import { describeList, type MemberList, type MemberName } from '../model/member-list.js';
 import { serverIn, type Group, type Report, type ServerReport } from '../model/report.js';
@@ -17,7 +17,7 @@ export class GroupView {
   readonly all: readonly Report[];
   readonly list: MemberList;
   /** Whether each listed member has been contacted at least once, successfully or not. */
-  readonly hasAskedAll: boolean;
+  readonly hasProbedAll: boolean;
   /** The master of the newest announcement to Sentinel clients. It has no meaning in a cluster. */
   readonly announcedMaster: MemberName;
   /** The shards, in the order of the layout. An unsharded group has one. */
@@ -29,18 +29,18 @@ export class GroupView {
   private readonly reports: ReadonlyMap<MemberName, Report>;
 
   constructor(
-    readonly own: Report,
+    readonly localMember: Report,
     readonly group: Group,
     readonly contacts: Contacts,
   ) {
-    this.list = own.list;
-    this.others = participantsIn(contacts, group).filter(({ name }) => name !== own.name);
-    this.hasAskedAll = own.list.names.every(
-      (name) => name === own.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
+    this.list = localMember.list;
+    this.others = participantsIn(contacts, group).filter(({ name }) => name !== localMember.name);
+    this.hasProbedAll = localMember.list.names.every(
+      (name) => name === localMember.name || (contacts.get(name)?.kind ?? 'untried') !== 'untried',
     );
-    const all = (this.all = [own, ...this.others]);
+    const all = (this.all = [localMember, ...this.others]);
     this.reports = new Map(all.map((report) => [report.name, report]));
-    const announcement = own.sentinel ?? { master: group.founder, epoch: 0 };
+    const announcement = localMember.sentinel ?? { master: group.founder, epoch: 0 };
     this.announcedMaster = newestOf(announcement, announcementsIn(this.others)).master;
     const named = shardedLayoutOf(group)?.shards;
     if (named === undefined) {
@@ -53,7 +53,7 @@ export class GroupView {
       this.shards = named.map((shard) => this.viewOf(shard, shard));
       this.servers = this.shards.flatMap(({ servers }) => servers);
     }
-    this.health = this.judgeHealth();
+    this.health = this.computeHealth();
     checkInvariants(this);
   }
 
@@ -62,18 +62,21 @@ export class GroupView {
    * the group is formed.
    */
   static of(reports: readonly Report[]): GroupView | null {
-    const own = reports.find(({ group }) => group !== null);
+    const localMember = reports.find(({ group }) => group !== null);
     const [group] = reports
       .flatMap((report) => report.group ?? [])
-      .filter(({ id }) => id === own?.group?.id)
+      .filter(({ id }) => id === localMember?.group?.id)
       .sort((a, b) => (b.layout?.version ?? 0) - (a.layout?.version ?? 0));
-    if (own === undefined) return null;
+    if (localMember === undefined) return null;
     const contacts = new Map<MemberName, Contact>(
-      own.list.names.map((name) => [name, { kind: 'absent', reason: 'it does not answer', round: 0 }]),
+      localMember.list.names.map((name) => [
+        name,
+        { kind: 'absent', reason: 'it does not answer', round: 0 },
+      ]),
     );
     for (const report of reports)
       contacts.set(report.name, { kind: 'answered', report, secret: null, round: 0 });
-    return new GroupView(own, group, contacts);
+    return new GroupView(localMember, group, contacts);
   }
 
   reportOf(name: MemberName): Report | undefined {
@@ -84,7 +87,8 @@ export class GroupView {
   shardOf({ name, shard: id }: Pick<ServerReport, 'name' | 'shard'>): ShardView | undefined {
     if (this.group.layout === null) return this.shards[0];
     return this.shards.find(
-      ({ members, named }) => isSameShard(named, id) && (named ? hostsOf(named) : members).includes(name),
+      ({ members, layoutEntry }) =>
+        isSameShard(layoutEntry, id) && (layoutEntry ? hostsOf(layoutEntry) : members).includes(name),
     );
   }
 
@@ -131,7 +135,7 @@ export class GroupView {
     const isConfirmable = ({ names }: MemberList): boolean => names.length > 1 || this.list.names.length <= 2;
     const lists = this.others
       .map(({ list }) => list)
-      .filter((list) => !list.names.includes(this.own.name) && isConfirmable(list));
+      .filter((list) => !list.names.includes(this.localMember.name) && isConfirmable(list));
     return lists.map((list) => this.agreementOn(list)).find((reports) => reports !== null) ?? null;
   }
 
@@ -152,20 +156,22 @@ export class GroupView {
    * Whether a local server has lost a master that another server still reaches. The master's own report is no evidence, because its member
    * may be dead.
    */
-  isApartFromMaster(own: ServerReport): boolean {
-    const { lostMaster, master = null } = own.view ?? {};
+  isCutOffFromMaster(localMember: ServerReport): boolean {
+    const { lostMaster, master = null } = localMember.view ?? {};
     if (lostMaster === undefined || master === null) return false;
-    return this.shardOf(own)?.servers.some((other) => this.masterReachedBy(other) === master) === true;
+    return (
+      this.shardOf(localMember)?.servers.some((other) => this.masterReachedBy(other) === master) === true
+    );
   }
 
   /** Whether a majority of the listed members belongs to another group. */
-  get isStranger(): boolean {
+  get isInWrongGroup(): boolean {
     const { names } = this.list;
     const count = names.filter((name) => this.contacts.get(name)?.kind === 'other-group').length;
     return count >= majorityOf(names.length);
   }
 
-  private judgeHealth(): Health {
+  private computeHealth(): Health {
     if (!this.shards.every(({ isWritable }) => isWritable)) return 'unavailable';
     return this.agreementOn(this.list)?.every(({ isReady }) => isReady) === true ? 'healthy' : 'degraded';
   }

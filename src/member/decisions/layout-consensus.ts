@@ -104,8 +104,8 @@ export function decideConsensus({
   const votes = reports.flatMap(({ name, id, layoutVote }) =>
     layoutVote?.version === version ? { name, id, ...layoutVote } : [],
   );
-  const own = votes.find(({ name }) => name === self.name);
-  const vote = (promised: Ballot, accepted = own?.accepted): ConsensusStep => ({
+  const localVote = votes.find(({ name }) => name === self.name);
+  const vote = (promised: Ballot, accepted = localVote?.accepted): ConsensusStep => ({
     kind: 'vote',
     vote: { version, promised, accepted },
   });
@@ -126,9 +126,9 @@ export function decideConsensus({
     .at(-1);
   if (highest === undefined) return proposal === null ? { kind: 'wait' } : vote(ballotAfter(0, self));
   const latest = acceptances.at(0);
-  const hasAccepted = isSame(own?.accepted?.ballot, highest);
+  const hasAccepted = isSame(localVote?.accepted?.ballot, highest);
   if (!hasAccepted && isSame(latest?.ballot, highest)) return vote(highest, latest);
-  if (!isSame(own?.promised, highest)) return vote(highest);
+  if (!isSame(localVote?.promised, highest)) return vote(highest);
 
   // An accepted layout may have been chosen, so it replaces this member's proposal.
   const layout = latest?.layout ?? proposal;

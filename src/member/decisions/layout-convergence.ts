@@ -19,7 +19,7 @@ import { ShardMove } from './shard-move.js';
 const NO_OWNER = '0';
 
 /** Conditions that have lasted longer than a report can be outdated. */
-export interface LastingFacts {
+export interface SustainedConditions {
   /** The shards to remove. */
   readonly drained: readonly Shard[];
   /** The machines that do not answer. */
@@ -34,7 +34,7 @@ export function drainingShards(groupView: GroupView, layout: Layout): readonly S
 }
 
 /** The step that the members take without an operator. It is the same object if there is none. */
-export function convergedLayout(groupView: GroupView, layout: Layout, facts: LastingFacts): Layout {
+export function convergedLayout(groupView: GroupView, layout: Layout, facts: SustainedConditions): Layout {
   if (isShardedLayout(layout)) return convergedShards(groupView, layout, facts);
   const [names, { all }] = [agreedNamesIn(groupView), groupView];
   return names === null
@@ -48,7 +48,11 @@ function agreedNamesIn(groupView: GroupView): readonly MemberName[] | null {
   return groupView.agreementOn(list) === null ? null : list.names;
 }
 
-function convergedShards(groupView: GroupView, layout: ShardedLayout, facts: LastingFacts): ShardedLayout {
+function convergedShards(
+  groupView: GroupView,
+  layout: ShardedLayout,
+  facts: SustainedConditions,
+): ShardedLayout {
   const machines = agreedMachines(groupView, layout) ?? machinesOfNewMember(groupView, layout, facts.silent);
   const next = machines && decidePlacement(groupView, layout, { machines });
   if (next !== null && typeof next !== 'string' && next !== layout) {
@@ -63,7 +67,7 @@ function convergedShards(groupView: GroupView, layout: ShardedLayout, facts: Las
   }
   const receivers = new Set(
     groupView.shards.flatMap((shard) =>
-      shard.named?.leaving === undefined ? [] : shard.members.filter((name) => !shard.isInSync(name)),
+      shard.layoutEntry?.leaving === undefined ? [] : shard.members.filter((name) => !shard.isInSync(name)),
     ),
   );
   const shards = layout.shards.flatMap((shard, index) =>

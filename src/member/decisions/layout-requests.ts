@@ -15,11 +15,11 @@ import {
 } from '../model/layout.js';
 import { problemOfList, SHARD_SIZE, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { crowdedMachine, EQUAL_LIMIT_SHARE, limitOn, shortageAt } from './capacity.js';
+import { overcommitReason, EQUAL_LIMIT_SHARE, limitOn, shortageAt } from './capacity.js';
 import type { GroupView } from './group-view.js';
 import { zonesIn, type ZoneOf } from './layout.js';
 import { placeShards } from './placement.js';
-import { describeShard, dataStateOf, undecidedShards } from './recovery.js';
+import { describeShard, dataStateOf, undecidedShards } from './slot-recovery-plan.js';
 import type { ShardView } from './shard-view.js';
 
 /** @param reports those of all members */
@@ -102,7 +102,7 @@ export function decideChange(
       !groupView.all.some((other) => other.name !== name && other.list.names.includes(name)),
   );
   const next = decidePlacement(groupView, layout, request, unlisted);
-  return typeof next === 'string' ? next : (crowdedMachine(groupView, layout, next) ?? next);
+  return typeof next === 'string' ? next : (overcommitReason(groupView, layout, next) ?? next);
 }
 
 /** As {@link decideChange}, without the checks that concern only an operator's request. @param unlisted a machine that no other member lists */
@@ -147,10 +147,10 @@ export function decideFinish(groupView: GroupView, layout: ShardedLayout): Shard
   const draining = layout.shards.find(({ isDraining }) => isDraining);
   if (draining !== undefined) return `${shardName(draining)} has not been removed yet`;
   const next = finishedLayout(layout);
-  const objections = groupView.shards.map((shard, index) =>
+  const refusals = groupView.shards.map((shard, index) =>
     refusalOfLimit(groupView, shard, layout, next, index),
   );
-  return objections.find((objection) => objection !== null) ?? next;
+  return refusals.find((refusal) => refusal !== null) ?? next;
 }
 
 function refusalOfLimit(

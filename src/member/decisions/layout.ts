@@ -72,13 +72,13 @@ function withSuccessors(
   labelOf: LabelOf,
 ): Shard {
   const result = [...members];
-  members.forEach((name, place) => {
-    const mates = result.filter((other) => names.includes(other));
-    const candidates = free.filter((other) => mates.every((mate) => labelOf(mate) === labelOf(other)));
+  members.forEach((name, index) => {
+    const peers = result.filter((other) => names.includes(other));
+    const candidates = free.filter((other) => peers.every((peer) => labelOf(peer) === labelOf(other)));
     if (names.includes(name) || candidates.length === 0) return;
-    const zones = mates.map(zoneOf);
-    result[place] = candidates.find((other) => !zones.includes(zoneOf(other))) ?? candidates[0];
-    free.splice(free.indexOf(result[place]), 1);
+    const zones = peers.map(zoneOf);
+    result[index] = candidates.find((other) => !zones.includes(zoneOf(other))) ?? candidates[0];
+    free.splice(free.indexOf(result[index]), 1);
   });
   return { members: result };
 }

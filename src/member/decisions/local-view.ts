@@ -3,7 +3,7 @@ import type { ShardId } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
 import { serverIn, type ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
-import { Links } from './links.js';
+import { LinkHealth } from './link-health.js';
 import { ShardView } from './shard-view.js';
 
 const NO_SHARD = new ShardView([], []);
@@ -11,7 +11,7 @@ const NO_SHARD = new ShardView([], []);
 export class LocalView {
   constructor(
     readonly groupView: GroupView,
-    readonly own: ServerReport,
+    readonly localServer: ServerReport,
     /** The server's shard. For a spare of a `--cluster` it has no members. */
     readonly shard: ShardView,
   ) {}
@@ -21,9 +21,10 @@ export class LocalView {
    * server yet.
    */
   static of(groupView: GroupView, id?: ShardId): LocalView | undefined {
-    const own = serverIn(groupView.own, id);
-    const shard = own && (groupView.shardOf(own) ?? (id === undefined ? NO_SHARD : undefined));
-    return own && shard && new LocalView(groupView, own, shard);
+    const localServer = serverIn(groupView.localMember, id);
+    const shard =
+      localServer && (groupView.shardOf(localServer) ?? (id === undefined ? NO_SHARD : undefined));
+    return localServer && shard && new LocalView(groupView, localServer, shard);
   }
 
   /** The members that should have the shard's data. */
@@ -34,25 +35,25 @@ export class LocalView {
 
   /** {@link dataMembers} without the local member. */
   get peers(): MemberName[] {
-    return this.dataMembers.filter((name) => name !== this.own.name);
+    return this.dataMembers.filter((name) => name !== this.localServer.name);
   }
 
   /** The other reachable servers of the shard. */
   get others(): ServerReport[] {
-    return this.shard.servers.filter(({ name }) => name !== this.own.name);
+    return this.shard.servers.filter(({ name }) => name !== this.localServer.name);
   }
 
   /** The network within the shard. */
-  get links(): Links {
-    return new Links(this.shard.members, (name) => this.shard.serverOf(name));
+  get links(): LinkHealth {
+    return new LinkHealth(this.shard.members, (name) => this.shard.serverOf(name));
   }
 
   /** Whether another server accepts writes as the only copy of the data, so that the local server is stale. */
-  get isLeftOut(): boolean {
+  get isStale(): boolean {
     return this.others.some(
       ({ typedNotes, view }) =>
         typedNotes?.some(({ kind }) => kind === 'only-copy') === true &&
-        (view?.term ?? 0) >= (this.own.view?.term ?? Infinity),
+        (view?.term ?? 0) >= (this.localServer.view?.term ?? Infinity),
     );
   }
 }

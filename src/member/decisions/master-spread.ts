@@ -14,32 +14,45 @@ import type { LocalView } from './local-view.js';
 export type SwitchoverReason = 'drain' | 'spread';
 
 export function switchoverReason(local: LocalView): SwitchoverReason | null {
-  const { groupView, own, shard } = local;
-  const { master, named } = shard;
+  const { groupView, localServer, shard } = local;
+  const { master, layoutEntry } = shard;
   const layout = shardedLayoutOf(groupView.group);
-  if (layout === null || named === undefined || master === null || master === own || shard.slotCount === 0)
+  if (
+    layout === null ||
+    layoutEntry === undefined ||
+    master === null ||
+    master === localServer ||
+    shard.slotCount === 0
+  )
     return null;
   const mayLead = (name: MemberName): boolean =>
-    named.members.includes(name) &&
+    layoutEntry.members.includes(name) &&
     shard.isInSync(name) &&
     groupView.reportOf(name)?.phase === 'running' &&
     shard.serverOf(name)?.fitness?.priority !== 0;
-  if (master.name === named.leaving)
-    return [...named.target, ...named.members].find(mayLead) === own.name ? 'drain' : null;
+  if (master.name === layoutEntry.leaving)
+    return [...layoutEntry.target, ...layoutEntry.members].find(mayLead) === localServer.name
+      ? 'drain'
+      : null;
   // A switchover would abort a slot move.
-  if (layout.isChanging || !isPlaced(named) || named.members[0] !== own.name || !mayLead(own.name))
+  if (
+    layout.isChanging ||
+    !isPlaced(layoutEntry) ||
+    layoutEntry.members[0] !== localServer.name ||
+    !mayLead(localServer.name)
+  )
     return null;
   return groupView.isSteady && isAsFit(local, master) && isUneven(groupView, layout) ? 'spread' : null;
 }
 
 function isAsFit(local: LocalView, { fitness: master }: ServerReport): boolean {
-  const { fitness: own } = local.own;
-  if (own === undefined || master === undefined || isFaulty(local)) return false;
-  const tolerated = weaknessesOf(master, [own, master]);
+  const { fitness: localServer } = local.localServer;
+  if (localServer === undefined || master === undefined || isFaulty(local)) return false;
+  const tolerated = weaknessesOf(master, [localServer, master]);
   return (
-    own.yieldedFor === undefined &&
-    (own.isInPreferredZone || !master.isInPreferredZone) &&
-    weaknessesOf(own, [own, master]).every((weakness) => tolerated.includes(weakness))
+    localServer.yieldedFor === undefined &&
+    (localServer.isInPreferredZone || !master.isInPreferredZone) &&
+    weaknessesOf(localServer, [localServer, master]).every((weakness) => tolerated.includes(weakness))
   );
 }
 
@@ -49,11 +62,11 @@ function isUneven(groupView: GroupView, layout: ShardedLayout): boolean {
   const present = groupView.shards.map(({ master }, index) => master?.name ?? preferred[index]);
   const machineOf = (name: MemberName): string => name;
   return [machineOf, zonesIn(groupView.all)].some(
-    (placeOf) => crowding(present.map(placeOf)) > crowding(preferred.map(placeOf)),
+    (failureDomainOf) => imbalance(present.map(failureDomainOf)) > imbalance(preferred.map(failureDomainOf)),
   );
 }
 
 /** The sum of the squared counts, which is lowest for an even spread. */
-function crowding(places: readonly string[]): number {
-  return places.reduce((sum, place) => sum + places.filter((other) => other === place).length, 0);
+function imbalance(domains: readonly string[]): number {
+  return domains.reduce((sum, domain) => sum + domains.filter((other) => other === domain).length, 0);
 }

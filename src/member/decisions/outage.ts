@@ -1,45 +1,46 @@
 /**
- * Explains to the operator why the servers of a group or shard are waiting (failover/durable/wait.ts). Pure.
+ * Explains to the operator why the servers of a group or shard are waiting (failover/durable/wait-reason.ts). Pure.
  *
  * A member adds only two facts to the servers' reason: whether the member of a silent voter is running, and which server has the longest
  * history. It suggests `accept-loss` only for voters that are gone, and never because time has passed.
  */
 import type { SlotSet } from '../../cluster/view/slots.js';
-import type { WaitReason } from '../../failover/durable/wait.js';
+import type { WaitReason } from '../../failover/durable/wait-reason.js';
 import { OUTDATED_ADVICE, outdatedTitle } from '../model/only-copy.js';
 import { shortName, type MemberName } from '../model/member-list.js';
-import type { Loss, Note } from '../model/note-kinds.js';
+import type { DataLoss, MemberCondition } from '../model/conditions.js';
 import type { AwaitedMember, ServerReport, ServerWait } from '../model/report.js';
 import type { LocalView } from './local-view.js';
-import { describeLostSlots, dataStateOf, planRecovery, unclaimedSlots } from './recovery.js';
+import { describeLostSlots, dataStateOf, planRecovery, unclaimedSlots } from './slot-recovery-plan.js';
 import { mostCurrentServer } from './shard-view.js';
 
-export function outageNotes(local: LocalView): Note[] {
+export function outageConditions(local: LocalView): MemberCondition[] {
   const { groupView, shard, dataMembers } = local;
-  if (!groupView.hasAskedAll || !shard.isDown) return [];
+  if (!groupView.hasProbedAll || !shard.isDown) return [];
   // While the members change, servers that are leaving may have the data.
   const servers = shard.servers.filter(({ name, view }) => dataMembers.includes(name) || view !== null);
-  const holders = servers.filter(({ hasData }) => hasData);
-  const voters = holders.filter(({ view }) => view?.wait?.reason !== 'no-vote');
+  const serversWithData = servers.filter(({ hasData }) => hasData);
+  const voters = serversWithData.filter(({ view }) => view?.wait?.reason !== 'no-vote');
   // The server with the longest history is the most likely to be elected, so its reason for waiting stands for the group.
-  const speaker = mostCurrentServer(voters.filter(({ view }) => view?.wait !== undefined));
+  const reporter = mostCurrentServer(voters.filter(({ view }) => view?.wait !== undefined));
   const reported =
-    voters.length === 0 ? waitForAnyVoter(local) : (speaker?.view?.wait ?? waitForPlainMaster(voters));
+    voters.length === 0 ? waitForAnyVoter(local) : (reporter?.view?.wait ?? waitForNonDurableMaster(voters));
   if (reported === undefined) return [];
-  const wait = reported.reason === 'masters' ? withUnaskedCopies(reported, local) : reported;
+  const wait = reported.reason === 'masters' ? withUnqueriedVoters(reported, local) : reported;
   // A member that is starting, or has corrupt files, may have later writes.
-  const areCopiesKnown =
-    holders.every(({ view }) => view !== null) && servers.every(({ trouble }) => trouble === undefined);
-  const best = mostCurrentServer(holders);
-  const loss = areCopiesKnown ? lossIn(wait, local, best?.name ?? null) : null;
+  const areHistoriesKnown =
+    serversWithData.every(({ view }) => view !== null) &&
+    servers.every(({ trouble }) => trouble === undefined);
+  const best = mostCurrentServer(serversWithData);
+  const loss = areHistoriesKnown ? lossIn(wait, local, best?.name ?? null) : null;
   if (loss !== null)
-    return [noteOfLoss(loss, reasonOfLoss(wait, loss, lostSlotsOf(local, best)), dataMembers)];
-  return speaker === null ? [] : [{ kind: 'outage', text: sentenceOf(wait, speaker.name, voters) }];
+    return [lossCondition(loss, reasonOfLoss(wait, loss, lostSlotsOf(local, best)), dataMembers)];
+  return reporter === null ? [] : [{ kind: 'outage', text: describeWait(wait, reporter.name, voters) }];
 }
 
 /** Without durable mode there is no election, so the replicas wait for their master. */
-function waitForPlainMaster(holders: readonly ServerReport[]): ServerWait | undefined {
-  const name = holders.find(({ view }) => view?.acknowledgements === 0)?.view?.master ?? null;
+function waitForNonDurableMaster(serversWithData: readonly ServerReport[]): ServerWait | undefined {
+  const name = serversWithData.find(({ view }) => view?.acknowledgements === 0)?.view?.master ?? null;
   if (name === null) return undefined;
   return { reason: 'votes', voters: [{ name, state: 'silent' }], needsVoters: true };
 }
@@ -59,7 +60,7 @@ function waitForAnyVoter({ shard, dataMembers }: LocalView): ServerWait {
  * Adds the shard's missing servers to the awaited voters, because a replica that lacks the votes of cluster masters does not query its own
  * shard. If a second server is gone, `accept-loss` can lose writes.
  */
-function withUnaskedCopies(wait: ServerWait, { shard, dataMembers }: LocalView): ServerWait {
+function withUnqueriedVoters(wait: ServerWait, { shard, dataMembers }: LocalView): ServerWait {
   const gone = dataMembers.filter((name) => shard.serverOf(name)?.hasData !== true);
   const voters = [...new Set([...namesOf(wait.voters), ...gone])].map((name): AwaitedMember => {
     return { name, state: gone.includes(name) && shard.viewOf(name) ? 'replaced' : 'silent' };
@@ -75,8 +76,8 @@ function lossIn(
   { reason, voters, needsVoters }: ServerWait,
   { groupView, shard }: LocalView,
   best: MemberName | null,
-): Loss | null {
-  const categoryOf = ({ name, state, isWitness }: AwaitedMember): keyof Loss | 'running' => {
+): DataLoss | null {
+  const categoryOf = ({ name, state, isWitness }: AwaitedMember): keyof DataLoss | 'running' => {
     const report = groupView.reportOf(name);
     const server = shard.serverOf(name);
     const isEmpty = server?.hasData === false && report?.list.witnesses.includes(name) === false;
@@ -101,16 +102,16 @@ function lossIn(
   return { empty, newcomers, outdated, silent, best, lacksMasters: reason === 'masters' };
 }
 
-function noteOfLoss(loss: Loss, reason: string, copies: readonly MemberName[]): Note {
+function lossCondition(loss: DataLoss, reason: string, candidates: readonly MemberName[]): MemberCondition {
   const { best, silent } = loss;
-  const note = { kind: 'lost-copies', text: factsOf(loss), loss } as const;
-  if (best === null && silent.length > 0) return { ...note, detail: reason };
+  const base = { kind: 'lost-copies', text: describeLoss(loss), loss } as const;
+  if (best === null && silent.length > 0) return { ...base, detail: reason };
   const condition =
     silent.length === 0 ? 'To' : 'Start the unreachable members. If they are permanently lost, to';
   return {
-    ...note,
+    ...base,
     detail: `${reason} ${condition} continue ${best === null ? 'without data' : `with the data of ${shortName(best)}`}:`,
-    command: `vedette group accept-loss ${best ?? copies.toSorted()[0]}`,
+    command: `vedette group accept-loss ${best ?? candidates.toSorted()[0]}`,
   };
 }
 
@@ -125,36 +126,36 @@ function lostSlotsOf({ groupView, shard }: LocalView, best: ServerReport | null)
   return slots.size === 0 ? null : slots;
 }
 
-function reasonOfLoss(wait: ServerWait, { best }: Loss, lostSlots: SlotSet | null): string {
+function reasonOfLoss(wait: ServerWait, { best }: DataLoss, lostSlots: SlotSet | null): string {
   if (best === null) return 'The group waits for a member with its data.';
   if (lostSlots !== null)
     return `The group waits, because ${shortName(best)} may lack the last writes, and continuing would also lose ${describeLostSlots(lostSlots)}.`;
   return wait.reason === 'votes'
     ? `The group waits, because ${shortName(best)} may lack the last writes.`
-    : sentenceOf(wait, best, []);
+    : describeWait(wait, best, []);
 }
 
 /** @param voters the reachable voters; one of them may explain why its vote is missing */
-function sentenceOf(wait: ServerWait, speaker: MemberName, voters: readonly ServerReport[]): string {
-  const saying = (reason: WaitReason): MemberName[] =>
+function describeWait(wait: ServerWait, reporter: MemberName, voters: readonly ServerReport[]): string {
+  const serversWaitingFor = (reason: WaitReason): MemberName[] =>
     namesOf(voters.filter(({ view }) => view?.wait?.reason === reason));
   const awaited = listOf(namesOf(wait.voters));
   if (wait.reason === 'copies') return `The group waits, because the last writes may be only at ${awaited}.`;
-  if (wait.reason === 'masters') return `Too few masters are left to elect ${shortName(speaker)}.`;
-  if (saying('disk').length > 0)
-    return `The group waits for a slow or failing disk at ${listOf(saying('disk'))}.`;
+  if (wait.reason === 'masters') return `Too few masters are left to elect ${shortName(reporter)}.`;
+  if (serversWaitingFor('disk').length > 0)
+    return `The group waits for a slow or failing disk at ${listOf(serversWaitingFor('disk'))}.`;
   if (wait.reason === 'votes')
-    return `The group waits, because ${shortName(speaker)} gets no vote from ${awaited}.`;
+    return `The group waits, because ${shortName(reporter)} gets no vote from ${awaited}.`;
   if (wait.reason === 'replicas')
     return wait.needsVoters
-      ? `The group waits, because its master ${shortName(speaker)} gets no acknowledgement from ${awaited}.`
-      : `The group waits, because too few replicas are in sync with ${shortName(speaker)}.`;
-  return saying('priority').length === voters.length
-    ? `No member may take over, because \`replica-priority\` is 0 at ${listOf(saying('priority'))}. Raise it at one of them.`
+      ? `The group waits, because its master ${shortName(reporter)} gets no acknowledgement from ${awaited}.`
+      : `The group waits, because too few replicas are in sync with ${shortName(reporter)}.`;
+  return serversWaitingFor('priority').length === voters.length
+    ? `No member may take over, because \`replica-priority\` is 0 at ${listOf(serversWaitingFor('priority'))}. Raise it at one of them.`
     : 'The servers are looking for a master.';
 }
 
-function factsOf({ empty, newcomers, outdated = [], silent }: Loss): string {
+function describeLoss({ empty, newcomers, outdated = [], silent }: DataLoss): string {
   return [
     ...outdated.map((name) => `${outdatedTitle(shortName(name))}. ${OUTDATED_ADVICE}`),
     ...(empty.length === 0 ? [] : [`No data at ${listOf(empty)}.`]),

@@ -8,24 +8,24 @@ import type { ServerReport } from '../model/report.js';
 import type { GroupView } from './group-view.js';
 import type { ShardView } from './shard-view.js';
 
-export interface DamagedCopy {
+export interface CorruptionFacts {
   /** The last term that this member's server has promised; null if that is lost too. */
   readonly promisedTerm: number | null;
   /** Whether the file with the server's vote is intact, and is kept. */
   readonly keepsVote: boolean;
   /** Several reads have failed, over some seconds. */
-  readonly isLasting: boolean;
+  readonly isPersistent: boolean;
 }
 
 /** Whether other members have every write that the corrupt files may contain. */
-export function isCopySpare(
+export function mayDiscardCorruptFiles(
   groupView: GroupView,
   shard: ShardView,
-  { promisedTerm, keepsVote, isLasting }: DamagedCopy,
+  { promisedTerm, keepsVote, isPersistent }: CorruptionFacts,
 ): boolean {
   const { list, group } = groupView;
-  const names = otherCopies(groupView, shard);
-  const holders = shard.serversOf(names).filter(({ hasData, view }) => hasData && view !== null);
+  const names = otherDataMembers(groupView, shard);
+  const serversWithData = shard.serversOf(names).filter(({ hasData, view }) => hasData && view !== null);
   const { master } = shard;
   if (master?.hasData === true && master.view !== null) {
     // A master that is cut off may have a successor, whose writes only this member has.
@@ -33,17 +33,17 @@ export function isCopySpare(
     const isLatest = shard.isWritable || (promisedTerm !== null && term >= promisedTerm);
     // The master may not have noticed yet that this member's server has exited, and may still need its vote.
     const voters =
-      holders.length + list.witnesses.filter((name) => groupView.reportOf(name) !== undefined).length;
-    const isVoteSpare = voters > acknowledgements || (promisedTerm !== null && term > promisedTerm);
-    if (isLatest && (keepsVote || isVoteSpare)) return true;
+      serversWithData.length + list.witnesses.filter((name) => groupView.reportOf(name) !== undefined).length;
+    const isVoteRedundant = voters > acknowledgements || (promisedTerm !== null && term > promisedTerm);
+    if (isLatest && (keepsVote || isVoteRedundant)) return true;
   }
   const isDurable = group.size.acknowledgements > 0 && list.witnesses.length === 0;
-  if (!isDurable || names.length === 0 || holders.length < names.length) return false;
+  if (!isDurable || names.length === 0 || serversWithData.length < names.length) return false;
   // Each acknowledged write is on two servers, so the other servers together have all of them.
-  if (holders.every(({ view }) => view?.isRecovering !== true)) return true;
+  if (serversWithData.every(({ view }) => view?.isRecovering !== true)) return true;
   // After a power failure the other servers may lack the last writes. A single one of them is then never elected without this member's
   // vote.
-  return isLasting && (keepsVote || names.length > 1);
+  return isPersistent && (keepsVote || names.length > 1);
 }
 
 /** The replica that should succeed a master with a failing disk; null if the master's disk works, or if no replica's does. */
@@ -62,8 +62,8 @@ export function successorOfFailingMaster(groupView: GroupView, shard: ShardView)
   return fit.toSorted((a, b) => (a.name < b.name ? -1 : 1)).at(0) ?? null;
 }
 
-export function otherCopies({ own, list }: GroupView, { members }: ShardView): MemberName[] {
-  return members.filter((name) => name !== own.name && !list.witnesses.includes(name));
+export function otherDataMembers({ localMember, list }: GroupView, { members }: ShardView): MemberName[] {
+  return members.filter((name) => name !== localMember.name && !list.witnesses.includes(name));
 }
 
 /** Why the group can have no working master until a disk is repaired; null if a majority has, or may have, working disks. */

@@ -5,14 +5,14 @@
  * not too many empty servers take the place of the members that they replace.
  */
 import { dataMembers, type MemberName } from '../model/member-list.js';
-import { waiting, type Note } from '../model/note-kinds.js';
+import { waiting, type MemberCondition } from '../model/conditions.js';
 import { hasData } from '../model/report.js';
-import { ELECTION_MS, PROPAGATION_MS } from '../times.js';
+import { ELECTION_MS, PROPAGATION_MS } from '../timeouts.js';
 import type { GroupView } from './group-view.js';
 
 export type ServerStart =
   | { readonly kind: 'start'; readonly master: MemberName | null }
-  | { readonly kind: 'wait'; readonly note: Note | null };
+  | { readonly kind: 'wait'; readonly condition: MemberCondition | null };
 
 export interface StartFacts {
   readonly isFounding: boolean;
@@ -30,51 +30,53 @@ export interface StartFacts {
 }
 
 export function decideServerStart(groupView: GroupView, facts: StartFacts): ServerStart {
-  const { own, group, list } = groupView;
+  const { localMember, group, list } = groupView;
   const leader = groupView.shards[0].master;
-  if (leader !== null && leader.name !== own.name) return { kind: 'start', master: leader.name };
+  if (leader !== null && leader.name !== localMember.name) return { kind: 'start', master: leader.name };
   if (facts.isFounding || (dataMembers(list).length === 1 && group.size.acknowledgements === 0))
     return { kind: 'start', master: null };
   // A crashed master waits briefly, because it would only delay the election of its successor. It then starts anyway, because the other
   // servers may need its vote.
   const isSuccessorLikely = facts.hasCrashed && facts.savedMaster === null;
   if (isSuccessorLikely && facts.waitedMs < Math.min(ELECTION_MS, facts.downAfterMs / 2))
-    return { kind: 'wait', note: null };
+    return { kind: 'wait', condition: null };
   const isDurable = group.size.acknowledgements > 0;
   // A server with data finds its master by itself.
   if (isDurable && facts.hasFiles && facts.savedMaster !== undefined)
     return { kind: 'start', master: facts.savedMaster };
-  if (!groupView.hasAskedAll) return { kind: 'wait', note: null };
-  return isDurable ? emptyStart(groupView, facts) : plainStart(groupView, facts);
+  if (!groupView.hasProbedAll) return { kind: 'wait', condition: null };
+  return isDurable ? emptyStart(groupView, facts) : nonDurableStart(groupView, facts);
 }
 
 function emptyStart(groupView: GroupView, { hasFiles, waitedMs }: StartFacts): ServerStart {
-  const { own, group, list } = groupView;
-  const holders = groupView.others.filter(hasData);
-  const unknownCount = dataMembers(list).length - holders.length - Number(hasFiles);
+  const { localMember, group, list } = groupView;
+  const membersWithData = groupView.others.filter(hasData);
+  const unknownCount = dataMembers(list).length - membersWithData.length - Number(hasFiles);
   // An empty server eventually starts even without a master, because the election may need a response from its address.
-  if (!hasFiles && waitedMs < PROPAGATION_MS) return { kind: 'wait', note: null };
-  if (hasFiles || (holders.length > 0 && unknownCount <= group.size.acknowledgements))
+  if (!hasFiles && waitedMs < PROPAGATION_MS) return { kind: 'wait', condition: null };
+  if (hasFiles || (membersWithData.length > 0 && unknownCount <= group.size.acknowledgements))
     return {
       kind: 'start',
-      master: holders.at(0)?.name ?? dataMembers(list).find((name) => name !== own.name) ?? null,
+      master:
+        membersWithData.at(0)?.name ?? dataMembers(list).find((name) => name !== localMember.name) ?? null,
     };
-  return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
+  return { kind: 'wait', condition: waiting(`${localMember.name} has no data, and waits for a master.`) };
 }
 
 /**
  * Without durable mode there is no election: the announced master stays the master until an operator accepts its loss. It accepts writes as
  * soon as it starts, so a majority must first confirm that it has not been replaced.
  */
-function plainStart(groupView: GroupView, { hasFiles }: StartFacts): ServerStart {
-  const { own } = groupView;
-  const named = groupView.announcedMaster;
-  if (named !== own.name && hasFiles) return { kind: 'start', master: named };
-  if (!hasFiles) return { kind: 'wait', note: waiting(`${own.name} has no data, and waits for a master.`) };
+function nonDurableStart(groupView: GroupView, { hasFiles }: StartFacts): ServerStart {
+  const { localMember } = groupView;
+  const announced = groupView.announcedMaster;
+  if (announced !== localMember.name && hasFiles) return { kind: 'start', master: announced };
+  if (!hasFiles)
+    return { kind: 'wait', condition: waiting(`${localMember.name} has no data, and waits for a master.`) };
   const isConfirmed = groupView.hasMajority && groupView.others.every(({ sentinel }) => sentinel !== null);
   if (isConfirmed) return { kind: 'start', master: null };
   return {
     kind: 'wait',
-    note: waiting(`${own.name} was the master, and waits for most members to confirm that.`),
+    condition: waiting(`${localMember.name} was the master, and waits for most members to confirm that.`),
   };
 }

@@ -6,7 +6,7 @@ import { isFaulty } from './fitness.js';
 import type { GroupView } from './group-view.js';
 import { zonesIn } from './layout.js';
 import type { LocalView } from './local-view.js';
-import { areAllSlotsServed } from './recovery.js';
+import { areAllSlotsServed } from './slot-recovery-plan.js';
 import type { ShardView } from './shard-view.js';
 
 /**
@@ -18,7 +18,7 @@ import type { ShardView } from './shard-view.js';
  * @param nodes the local node's CLUSTER NODES
  */
 export function masterToFollow(
-  { groupView, own, shard }: LocalView,
+  { groupView, localServer, shard }: LocalView,
   nodes: readonly NodeView[],
 ): ServerReport | null {
   const servers = shard.serversOf(shard.members);
@@ -36,7 +36,7 @@ export function masterToFollow(
       (node) => node !== undefined && node.slots.length > 0 && !isOfOtherShard(serverOf(node)),
     );
 
-  if (ownerAt(own) !== undefined) return null;
+  if (ownerAt(localServer) !== undefined) return null;
   // The machine that the shard is leaving may have the only copy.
   const owners = shard.servers.flatMap((server) => ownerAt(server) ?? []).map(serverOf);
   if (owners.length > 0 || shard.servers.some(hasSlots))
@@ -45,7 +45,7 @@ export function masterToFollow(
     );
   if (servers.length < shard.members.length || servers.some((server) => nodeOf(server) === undefined))
     return null;
-  // Slots without a master may belong to this shard. In that case only an operator may restart it empty (recovery.ts).
+  // Slots without a master may belong to this shard. In that case only an operator may restart it empty (slot-recovery-plan.ts).
   if (!areAllSlotsServed(groupView)) return null;
   const followed = servers.find((server) => servers.some((other) => masterOf(other) === nodeOf(server)));
   return followed ?? servers.find((server) => nodeOf(server)?.masterId === null) ?? servers[0];
@@ -61,19 +61,20 @@ export function hasJoinedShard(shard: ShardView, nodes: readonly NodeView[]): bo
 /**
  * With `--cluster`: whether this member is the preferred master of its shard, all servers are ready, and the masters are spread unevenly.
  */
-export function shouldTakeBack(local: LocalView): boolean {
-  const { groupView, own, shard } = local;
-  if (shard.members[0] !== own.name || own.view?.isLeading !== false || isFaulty(local)) return false;
+export function shouldFailBack(local: LocalView): boolean {
+  const { groupView, localServer, shard } = local;
+  if (shard.members[0] !== localServer.name || localServer.view?.isLeading !== false || isFaulty(local))
+    return false;
   return groupView.isSteady && isUneven(groupView, ownersIn(groupView));
 }
 
 /** Whether a switchover from this server to the successor would cause no failback. */
-export function isSpreadEvenlyWith({ groupView, own }: LocalView, successor: MemberName): boolean {
+export function isSpreadEvenlyWith({ groupView, localServer }: LocalView, successor: MemberName): boolean {
   if (groupView.group.layout === null) return true;
   // With `--shards` no shard fails back to a member that has given up the master role because of a weakness (master-spread.ts).
-  if (own.shard !== undefined) return hasSlots(own);
-  const masters = ownersIn(groupView).map((name) => (name === own.name ? successor : name));
-  return hasSlots(own) && !isUneven(groupView, masters);
+  if (localServer.shard !== undefined) return hasSlots(localServer);
+  const masters = ownersIn(groupView).map((name) => (name === localServer.name ? successor : name));
+  return hasSlots(localServer) && !isUneven(groupView, masters);
 }
 
 function ownersIn({ shards }: GroupView): MemberName[] {

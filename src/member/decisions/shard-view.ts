@@ -2,7 +2,7 @@
  * Derives the roles in one shard from the reports; an unsharded group is one shard. A report can be older than an election, so no other
  * code trusts what a peer says about its own role. Only group-view.ts creates these views. Pure.
  */
-import { compareHistories, type HistoryPosition } from '../../failover/durable/history.js';
+import { compareHistories, type HistoryPosition } from '../../failover/durable/history-position.js';
 import { NO_MEMBER, type MemberId } from '../../failover/durable/term.js';
 import type { NamedShard } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
@@ -15,7 +15,7 @@ export interface Leader {
 }
 
 /** A server says that it leads, or that it is in sync with a leader. */
-interface Claim extends Leader {
+interface LeadershipClaim extends Leader {
   readonly source: ServerReport;
   readonly view: ServerView;
 }
@@ -43,10 +43,10 @@ export class ShardView {
     readonly members: readonly MemberName[],
     readonly servers: readonly ServerReport[],
     announced: MemberName | null = null,
-    readonly named?: NamedShard,
+    readonly layoutEntry?: NamedShard,
   ) {
     const claims = servers.flatMap((source) => claimOf(source, servers) ?? []);
-    const best = claims.sort((a, b) => compareClaims(b, a, announced, named?.leaving)).at(0);
+    const best = claims.sort((a, b) => compareClaims(b, a, announced, layoutEntry?.leaving)).at(0);
     if (best === undefined) return;
     const { name, term, source, view } = best;
     this.leader = { name, term };
@@ -117,7 +117,7 @@ function historyOf({ term, termOwner = NO_MEMBER, offset }: ServerView): History
  * their reports are from different times. In a tie a server with a new disk comes last, because it has only copied the others.
  */
 export function mostCurrentServer(servers: readonly ServerReport[]): ServerReport | null {
-  const longest = servers
+  const mostCurrent = servers
     .flatMap((server) => (server.view === null ? [] : { server, history: historyOf(server.view) }))
     .sort(
       (a, b) =>
@@ -126,17 +126,17 @@ export function mostCurrentServer(servers: readonly ServerReport[]): ServerRepor
         (a.server.name < b.server.name ? -1 : 1),
     )
     .at(0)?.server;
-  if (longest === undefined) return null;
+  if (mostCurrent === undefined) return null;
   const isItsMaster = ({ name, view }: ServerReport): boolean =>
-    name === longest.view?.master && view?.isLeading === true && view.term === longest.view.term;
-  return servers.find(isItsMaster) ?? longest;
+    name === mostCurrent.view?.master && view?.isLeading === true && view.term === mostCurrent.view.term;
+  return servers.find(isItsMaster) ?? mostCurrent;
 }
 
 function hasVote({ view }: ServerReport): boolean {
   return view?.isWholeVoter === true;
 }
 
-function claimOf(source: ServerReport, servers: readonly ServerReport[]): Claim | null {
+function claimOf(source: ServerReport, servers: readonly ServerReport[]): LeadershipClaim | null {
   const { view } = source;
   if (view === null) return null;
   const { master, term } = view;
@@ -152,9 +152,15 @@ function claimOf(source: ServerReport, servers: readonly ServerReport[]): Claim 
  * slots lose, because their terms are not comparable: such a node has terms of its own, and a shard without slots restarts at term 1 when
  * it moves off its master's machine.
  */
-function compareClaims(a: Claim, b: Claim, announced: MemberName | null, leaving?: MemberName): number {
-  const ownsSlots = ({ view }: Claim): boolean => (view.node?.slots ?? 0) > 0;
-  const by = (rank: (claim: Claim) => boolean | number): number => Number(rank(a)) - Number(rank(b));
+function compareClaims(
+  a: LeadershipClaim,
+  b: LeadershipClaim,
+  announced: MemberName | null,
+  leaving?: MemberName,
+): number {
+  const ownsSlots = ({ view }: LeadershipClaim): boolean => (view.node?.slots ?? 0) > 0;
+  const by = (rank: (claim: LeadershipClaim) => boolean | number): number =>
+    Number(rank(a)) - Number(rank(b));
   return (
     by(ownsSlots) ||
     by((claim) => ownsSlots(claim) || claim.name !== leaving) ||

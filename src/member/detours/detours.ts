@@ -4,7 +4,7 @@
  *
  * The proxy sees a change of path as a broken connection, so its sessions still execute each command exactly once.
  */
-import { PROBE_PADDING } from '../../base/resp/observers.js';
+import { PROBE_PADDING } from '../../base/resp/well-known-names.js';
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
 import { ReplyError } from '../../client/reply.js';
@@ -25,7 +25,7 @@ import {
   DETOUR_PROBE_TIMEOUT_MS,
   DETOUR_RETURN_INTERVAL_MS,
   PATH_GRACE_MS,
-} from '../times.js';
+} from '../timeouts.js';
 import { tunnelHeader } from './tunnel.js';
 
 const RELAYS_PER_SEARCH = 3;
@@ -52,7 +52,7 @@ interface DetourContext {
   relays(): readonly MemberName[];
 }
 
-export class Detours implements Network {
+export class DetourNetwork implements Network {
   /** The following three maps are keyed by the server's address. */
   private readonly detours = new Map<string, { readonly relay: MemberName }>();
   private readonly searches = new Map<string, () => boolean>();
@@ -97,36 +97,36 @@ export class Detours implements Network {
 
   private search(server: HostAndPort, failedSearches = 0): void {
     const name = formatAddress(server);
-    const present = this.pathTo(server);
+    const currentPath = this.pathTo(server);
     const paths =
       this.searches.get(name)?.() === true
-        ? [null, ...this.drawRelays()].filter((path) => path !== present)
+        ? [null, ...this.pickRelays()].filter((path) => path !== currentPath)
         : [];
     if (paths.length === 0) return void this.searches.delete(name);
     const { clock } = this.context.platform;
-    const beganMs = clock.monotonicMs();
+    const startedAtMs = clock.monotonicMs();
     const repeat = (backoffMs: number, failedCount = 0): void =>
       this.after(Math.max(DETOUR_DELAY_MS, Math.ceil(backoffMs)), () => this.search(server, failedCount));
     const backoff = Math.min(failedSearches, MAX_FAILED_SEARCH_BACKOFF);
     let failures = 0;
     let isFound = false;
     for (const path of paths)
-      this.probe(path, server, DETOUR_PROBE_TIMEOUT_MS, (works) => {
-        if (!works && ++failures === paths.length)
-          repeat(backoff * (clock.monotonicMs() - beganMs), failedSearches + 1);
-        if (!works || isFound) return;
+      this.probe(path, server, DETOUR_PROBE_TIMEOUT_MS, (isReachable) => {
+        if (!isReachable && ++failures === paths.length)
+          repeat(backoff * (clock.monotonicMs() - startedAtMs), failedSearches + 1);
+        if (!isReachable || isFound) return;
         isFound = true;
         // The server may have been busy or down until now, so the present path gets another chance.
         const foundMs = clock.monotonicMs();
-        this.probe(present, server, PATH_GRACE_MS + 2 * (foundMs - beganMs), (stillWorks) => {
-          if (!stillWorks) this.take(path, server);
-          repeat(stillWorks ? SLOW_SERVER_BACKOFF * (clock.monotonicMs() - foundMs) : 0);
+        this.probe(currentPath, server, PATH_GRACE_MS + 2 * (foundMs - startedAtMs), (isStillReachable) => {
+          if (!isStillReachable) this.switchPath(path, server);
+          repeat(isStillReachable ? SLOW_SERVER_BACKOFF * (clock.monotonicMs() - foundMs) : 0);
         });
       });
   }
 
   /** Each proxy begins at a random member, so that no member relays for all. */
-  private drawRelays(): MemberName[] {
+  private pickRelays(): MemberName[] {
     const relays = this.context.relays();
     if (relays.length === 0) return [];
     const first = (this.nextRelay ?? this.context.platform.random.integer(relays.length)) % relays.length;
@@ -134,7 +134,7 @@ export class Detours implements Network {
     return [...relays.slice(first), ...relays.slice(0, first)].slice(0, RELAYS_PER_SEARCH);
   }
 
-  private take(path: Path, server: HostAndPort): void {
+  private switchPath(path: Path, server: HostAndPort): void {
     const { log } = this.context;
     const name = formatAddress(server);
     if (path === null) {
@@ -152,16 +152,21 @@ export class Detours implements Network {
     const name = formatAddress(server);
     const detour = this.detours.get(name);
     this.after(DETOUR_RETURN_INTERVAL_MS, () =>
-      this.probe(null, server, DETOUR_PROBE_TIMEOUT_MS, (works) => {
+      this.probe(null, server, DETOUR_PROBE_TIMEOUT_MS, (isReachable) => {
         if (this.detours.get(name) !== detour) return;
         if (!this.connections.has(name)) this.detours.delete(name);
-        else if (works && probesLeft === 1) this.take(null, server);
-        else this.awaitDirectPath(server, works ? probesLeft - 1 : PROBES_BEFORE_RETURN);
+        else if (isReachable && probesLeft === 1) this.switchPath(null, server);
+        else this.awaitDirectPath(server, isReachable ? probesLeft - 1 : PROBES_BEFORE_RETURN);
       }),
     );
   }
 
-  private probe(path: Path, server: HostAndPort, timeoutMs: number, done: (works: boolean) => void): void {
+  private probe(
+    path: Path,
+    server: HostAndPort,
+    timeoutMs: number,
+    done: (isReachable: boolean) => void,
+  ): void {
     const { platform, users } = this.context;
     const network: Network = {
       listen: this.listen,

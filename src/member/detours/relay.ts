@@ -4,15 +4,15 @@ import type { Connection, ConnectionHandler, Network } from '../../base/platform
 import type { GroupView } from '../decisions/group-view.js';
 import { hostsOf } from '../model/layout.js';
 import { dataMembers, serverAddress } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
-import { hasReached, type Deadlines } from '../model/schedule.js';
-import type { UserLogin, Users } from '../model/users.js';
-import { DETOUR_NOTE_DELAY_MS } from '../times.js';
+import type { MemberCondition } from '../model/conditions.js';
+import { hasReached, type Deadlines } from '../model/reconcile-scheduler.js';
+import type { UserLogin, InternalUsers } from '../model/users.js';
+import { DETOUR_REPORT_DELAY_MS } from '../timeouts.js';
 import { Tunnel, type TunnelOwner } from './tunnel.js';
 
 interface RelayContext {
   readonly network: Network;
-  readonly users: Users;
+  readonly users: InternalUsers;
   readonly schedule: Deadlines;
   acceptsUser(login: UserLogin): boolean;
   /** The group view; null while the member does not participate in a group. */
@@ -28,10 +28,10 @@ export class Relay {
   constructor(private readonly context: RelayContext) {}
 
   /** One condition for each server, and not for each proxy, because a thousand proxies may share the fault. */
-  get notes(): Note[] {
+  get conditions(): MemberCondition[] {
     const proxyHosts = new Map<string, string>();
     for (const [{ remoteAddress }, { server, sinceMs }] of this.open)
-      if (!proxyHosts.has(server) && hasReached(this.context.schedule, sinceMs + DETOUR_NOTE_DELAY_MS))
+      if (!proxyHosts.has(server) && hasReached(this.context.schedule, sinceMs + DETOUR_REPORT_DELAY_MS))
         proxyHosts.set(server, remoteAddress);
     return [...proxyHosts].map(([server, host]) => ({
       kind: 'fault',
@@ -43,7 +43,7 @@ export class Relay {
 
   accept(connection: Connection, listener: Omit<TunnelOwner, 'admits'>): ConnectionHandler {
     const { network, users, schedule } = this.context;
-    const reconcileLater = (): void => schedule.wakeAt?.(schedule.monotonicMs() + DETOUR_NOTE_DELAY_MS);
+    const reconcileLater = (): void => schedule.wakeAt?.(schedule.monotonicMs() + DETOUR_REPORT_DELAY_MS);
     return new Tunnel(network, connection, {
       admits: (login, server) => {
         const isAdmitted =
@@ -68,8 +68,10 @@ export class Relay {
     const groupView = this.context.groupView();
     if (groupView === null) return [];
     const { list, shards, servers } = groupView;
-    const placed = shards.flatMap(({ named }) =>
-      named === undefined ? [] : hostsOf(named).map((name) => serverAddress(name, { list, shard: named })),
+    const placed = shards.flatMap(({ layoutEntry }) =>
+      layoutEntry === undefined
+        ? []
+        : hostsOf(layoutEntry).map((name) => serverAddress(name, { list, shard: layoutEntry })),
     );
     return [
       ...(placed.length > 0 ? placed : dataMembers(list).map((name) => serverAddress(name, { list }))),

@@ -6,21 +6,21 @@
  */
 import { formatAddress, parseAddress, type HostAndPort } from '../../client/address.js';
 import type { Connection, ConnectionHandler, Network } from '../../base/platform/platform.js';
-import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
 import type { UserLogin } from '../model/users.js';
 
 const KEYWORD = 'TUNNEL';
-const LONGEST_HEADER_BYTES = 2048;
+const MAX_HEADER_BYTES = 2048;
 /** A tunnel has no heartbeat of its own, so TCP has to notice a proxy or server that has lost power. */
 const KEEPALIVE_SECONDS = 15;
 
 export function tunnelHeader({ username, password }: UserLogin, server: HostAndPort): Buffer {
   const hex = (bytes: string): string => Buffer.from(bytes, 'latin1').toString('hex');
   const address = formatAddress(server);
-  const words = username.startsWith(OWN_USER_PREFIX)
+  const args = username.startsWith(INTERNAL_USER_PREFIX)
     ? [password, address]
     : [hex(password), address, hex(username)];
-  return Buffer.from(`${KEYWORD} ${words.join(' ')}\r\n`, 'latin1');
+  return Buffer.from(`${KEYWORD} ${args.join(' ')}\r\n`, 'latin1');
 }
 
 /** Whether a connection starts with a TUNNEL line. All other requests at the peer port are RESP arrays. */
@@ -39,7 +39,7 @@ export interface TunnelOwner {
 export class Tunnel implements ConnectionHandler {
   private server: Connection | null = null;
   /** The input before the server is connected; null afterwards. */
-  private early: Buffer | null = Buffer.alloc(0);
+  private pendingInput: Buffer | null = Buffer.alloc(0);
 
   constructor(
     private readonly network: Network,
@@ -50,9 +50,9 @@ export class Tunnel implements ConnectionHandler {
   onConnect(): void {}
 
   onData(chunk: Buffer): void {
-    if (this.early !== null) {
-      this.early = Buffer.concat([this.early, chunk]);
-      if (this.server === null) this.readHeader(this.early);
+    if (this.pendingInput !== null) {
+      this.pendingInput = Buffer.concat([this.pendingInput, chunk]);
+      if (this.server === null) this.readHeader(this.pendingInput);
     } else if (this.server !== null) {
       copy(chunk, this.proxy, this.server);
     }
@@ -73,14 +73,14 @@ export class Tunnel implements ConnectionHandler {
 
   private readHeader(input: Buffer): void {
     const { proxy } = this;
-    const end = input.subarray(0, LONGEST_HEADER_BYTES).indexOf('\r\n');
-    if (end < 0) return input.length < LONGEST_HEADER_BYTES ? undefined : proxy.destroy();
+    const end = input.subarray(0, MAX_HEADER_BYTES).indexOf('\r\n');
+    if (end < 0) return input.length < MAX_HEADER_BYTES ? undefined : proxy.destroy();
     const [keyword, password = '', target = '', username = ''] = input.latin1Slice(0, end).split(' ');
     const address = parseAddress(target);
     const bytes = (hex: string): string => Buffer.from(hex, 'hex').latin1Slice();
     const login = username === '' ? password : { username: bytes(username), password: bytes(password) };
     if (keyword !== KEYWORD || address === null || !this.owner.admits(login, address)) return proxy.destroy();
-    this.early = input.subarray(end + 2);
+    this.pendingInput = input.subarray(end + 2);
     proxy.pause();
     const server: Connection = this.network.connect(
       address,
@@ -97,11 +97,11 @@ export class Tunnel implements ConnectionHandler {
   }
 
   private begin(server: Connection, address: HostAndPort): void {
-    const { proxy, early } = this;
-    this.early = null;
+    const { proxy, pendingInput } = this;
+    this.pendingInput = null;
     for (const each of [proxy, server]) each.setKeepAlive(KEEPALIVE_SECONDS);
     proxy.resume();
-    if (early !== null) copy(early, proxy, server);
+    if (pendingInput !== null) copy(pendingInput, proxy, server);
     this.owner.onConnected(address);
   }
 }

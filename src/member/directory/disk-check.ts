@@ -9,21 +9,21 @@ import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import type { Disk, Platform } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
-import { CRASH_WINDOW_MS, DISK_CHECK_MS, LONGEST_RETRY_MS, RECONCILE_RETRY_MS } from '../times.js';
+import { CRASH_WINDOW_MS, DISK_CHECK_MS, MAX_RETRY_DELAY_MS, RECONCILE_RETRY_MS } from '../timeouts.js';
 
 /** The test file is larger than the files that the member's components must write in order to start. */
-const BYTES = Buffer.alloc(16 * 1024, 'x');
+const TEST_DATA = Buffer.alloc(16 * 1024, 'x');
 /** These errors indicate a limit of the process, and not a disk failure. */
-const OTHER_CAUSES = ['EMFILE', 'ENFILE', 'ENOMEM'];
+const PROCESS_ERROR_CODES = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
 /**
  * Whether even a new file gets I/O errors. Such a disk may come back with all its files, so an unreadable file on it is not known to be
  * corrupt.
  */
-export function failsAsWhole(disk: Disk, directory: string): boolean {
+export function isEntireDiskFailing(disk: Disk, directory: string): boolean {
   const path = join(directory, MEMBER_DIRECTORY, 'check.tmp-1');
   try {
-    disk.replaceFileSync(path, BYTES, PRIVATE_FILE_MODE);
+    disk.replaceFileSync(path, TEST_DATA, PRIVATE_FILE_MODE);
     disk.readFileSync(path);
     disk.unlinkSync(path);
     return false;
@@ -37,7 +37,7 @@ export class DiskCheck {
   /** The system's text for the last failure; null while the disk works. */
   problem: string | null = null;
   /** Whether the last check failed because the directory `member/` does not exist. */
-  isFolderGone = false;
+  isDirectoryGone = false;
   private readonly path: string;
   private endedAtMs: number | null = -Infinity;
   /** When the server last failed because of a disk error. */
@@ -56,10 +56,10 @@ export class DiskCheck {
    * Records a disk error of the server. Each repetition doubles the backoff, because the small test write may succeed where the server's
    * writes fail.
    */
-  noteFailure(problem: string): void {
+  recordFailure(problem: string): void {
     const nowMs = this.platform.clock.monotonicMs();
     const isRepeated = nowMs - this.failedAtMs < this.backoffMs + CRASH_WINDOW_MS;
-    this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, LONGEST_RETRY_MS) : RECONCILE_RETRY_MS;
+    this.backoffMs = isRepeated ? Math.min(2 * this.backoffMs, MAX_RETRY_DELAY_MS) : RECONCILE_RETRY_MS;
     this.failedAtMs = nowMs;
     this.problem ??= problem;
     this.onChange();
@@ -73,23 +73,23 @@ export class DiskCheck {
     this.endedAtMs = null;
     const isSynced = this.problem !== null;
     disk.open(this.path, 'write', (openError, file) => {
-      if (file === null) return this.end(openError, isSynced);
+      if (file === null) return this.finishCheck(openError, isSynced);
       const remove = (writeError: NodeJS.ErrnoException | null): void =>
         // The test file is removed, so that it does not hold blocks on a full disk.
         file.close((closeError) =>
-          disk.unlink(this.path, (error) => this.end(writeError ?? closeError ?? error, isSynced)),
+          disk.unlink(this.path, (error) => this.finishCheck(writeError ?? closeError ?? error, isSynced)),
         );
-      file.write(BYTES, (error) => (error === null && isSynced ? file.sync(remove) : remove(error)));
+      file.write(TEST_DATA, (error) => (error === null && isSynced ? file.sync(remove) : remove(error)));
     });
   }
 
-  private end(error: NodeJS.ErrnoException | null, isSynced: boolean): void {
+  private finishCheck(error: NodeJS.ErrnoException | null, isSynced: boolean): void {
     this.endedAtMs = this.platform.clock.monotonicMs();
-    if (OTHER_CAUSES.includes(error?.code ?? '')) return;
+    if (PROCESS_ERROR_CODES.includes(error?.code ?? '')) return;
     if (error === null && (!isSynced || this.endedAtMs < this.failedAtMs + this.backoffMs)) return;
     const before = this.problem;
     this.problem = error === null ? null : systemErrorText(error);
-    this.isFolderGone = error?.code === 'ENOENT';
+    this.isDirectoryGone = error?.code === 'ENOENT';
     if (this.problem !== before) this.onChange();
   }
 }

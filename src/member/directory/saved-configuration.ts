@@ -1,8 +1,8 @@
 /** Parses the configuration files that a member's server and Sentinel port have saved. Pure. */
 import { join } from 'node:path';
-import { pairsIn } from '../../instance/administration/guards.js';
+import { pairsIn } from '../../instance/administration/command-guards.js';
 import { formatAddress, parseAddress } from '../../client/address.js';
-import { asWord, textFromBytes } from '../../base/resp/ascii.js';
+import { quoteArg, textFromBytes } from '../../base/resp/ascii.js';
 import { isMemberName, nameAt, type MemberName } from '../model/member-list.js';
 import type { Announcement, KnownReplica } from '../model/report.js';
 
@@ -11,14 +11,14 @@ export const EXTERNAL_REPLICA = 'known-external-replica';
 
 export function externalReplicaLine(replica: KnownReplica): string {
   return ['sentinel', EXTERNAL_REPLICA, formatAddress(replica), ...replica.aliases.flat()]
-    .map(asWord)
+    .map(quoteArg)
     .join(' ');
 }
 
 export function savedExternalReplicas(saved: readonly (readonly string[])[]): KnownReplica[] {
-  return saved.flatMap(([, option, text = '', ...words]) => {
+  return saved.flatMap(([, option, text = '', ...args]) => {
     const address = option === EXTERNAL_REPLICA ? parseAddress(text) : null;
-    const aliases = pairsIn(words).flatMap(([name, alias]) =>
+    const aliases = pairsIn(args).flatMap(([name, alias]) =>
       isMemberName(name) ? [[name, alias] as const] : [],
     );
     return address === null ? [] : [{ aliases, ...address }];
@@ -50,8 +50,10 @@ export function savedMaster(saved: readonly (readonly string[])[]): MemberName |
  * it.
  */
 export function savedManifestFile(saved: readonly (readonly string[])[]): string | null {
-  const [folder, name] = ['appenddirname', 'appendfilename'].map(
+  const [aofDirectory, name] = ['appenddirname', 'appendfilename'].map(
     (directive) => saved.find(([first]) => first === directive)?.[1],
   );
-  return folder === undefined || name === undefined ? null : textFromBytes(join(folder, `${name}.manifest`));
+  return aofDirectory === undefined || name === undefined
+    ? null
+    : textFromBytes(join(aofDirectory, `${name}.manifest`));
 }

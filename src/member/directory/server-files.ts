@@ -4,34 +4,34 @@ import { maxOf } from '../../base/platform/arrays.js';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { isSystemError } from '../../base/platform/system-errors.js';
-import { splitWords } from '../../base/resp/ascii.js';
+import { splitArgs } from '../../base/resp/ascii.js';
 import { parseState } from '../../failover/durable/persistent-state.js';
 import { MEMBER_DIRECTORY } from '../../instance/launch/member-files.js';
 import { GroupFile } from '../../replication/group/group-file.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
-import type { MemberSettings, PartKind } from '../model/settings.js';
+import type { MemberSettings, ComponentKind } from '../model/settings.js';
 import { dataFilesIn } from './data-files.js';
 
 const GROUP_FILE = 'durable-group.json';
-const LOG_FILE = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
+const AOF_FILE_PATTERN = /\.(\d+)\.(base|incr)\.(?:rdb|aof)$/;
 
 export class ServerFiles {
   /**
    * The queued writes of each configuration file; the first one is in progress. A restarted component may find a write of its predecessor
    * there.
    */
-  private readonly configWrites: Record<PartKind, (() => void)[]> = { server: [], sentinel: [] };
+  private readonly configWrites: Record<ComponentKind, (() => void)[]> = { server: [], sentinel: [] };
 
   constructor(
     protected readonly disk: Disk,
     private readonly location: Pick<MemberSettings, 'directory' | 'config'>,
   ) {}
 
-  configPath(kind: PartKind): string {
+  configPath(kind: ComponentKind): string {
     return join(this.location.directory, 'member', `${kind}.conf`);
   }
 
-  writeConfig(kind: PartKind, lines: readonly string[], callback: (error: Error | null) => void): void {
+  writeConfig(kind: ComponentKind, lines: readonly string[], callback: (error: Error | null) => void): void {
     const text = [
       '# Written at each start. Put your own directives into the file of --config.',
       ...lines,
@@ -53,9 +53,9 @@ export class ServerFiles {
   }
 
   /** The arguments of each line in a component's saved configuration; empty without a file. Corrupt lines are skipped. */
-  savedConfig(kind: PartKind): string[][] {
+  savedConfig(kind: ComponentKind): string[][] {
     const lines = this.textOf(this.configPath(kind))?.split('\n') ?? [];
-    return lines.map((line) => (line.startsWith('#') ? [] : (splitWords(line) ?? []))).filter(isSoundLine);
+    return lines.map((line) => (line.startsWith('#') ? [] : (splitArgs(line) ?? []))).filter(isValidLine);
   }
 
   /** Changes a file, if it exists. @throws the system's error */
@@ -88,15 +88,15 @@ export class ServerFiles {
     return join(this.location.directory, 'nodes.conf');
   }
 
-  get hasLog(): boolean {
-    const { manifestFile, oldLogFile } = this.location.config;
-    return this.has(manifestFile) || this.has(oldLogFile);
+  get hasAof(): boolean {
+    const { manifestFile, legacyAofFile } = this.location.config;
+    return this.has(manifestFile) || this.has(legacyAofFile);
   }
 
   /** Whether the AOF holds any data. A first start leaves only base number 1 and an empty increment. */
-  get hasLoggedWrites(): boolean {
-    return this.logPaths().some((path) => {
-      const [, sequence, kind] = LOG_FILE.exec(path) ?? [];
+  get hasAofWrites(): boolean {
+    return this.aofPaths().some((path) => {
+      const [, sequence, kind] = AOF_FILE_PATTERN.exec(path) ?? [];
       return kind === 'base'
         ? sequence !== '1'
         : kind === 'incr' && this.disk.statusSync(path)?.sizeBytes !== 0;
@@ -104,20 +104,20 @@ export class ServerFiles {
   }
 
   /** The files of the AOF with this manifest name, even if the manifest is missing. */
-  logPaths(manifestFile = this.location.config.manifestFile): string[] {
-    const logDirectory = join(this.location.directory, dirname(manifestFile));
-    if (this.disk.statusSync(logDirectory)?.isDirectory !== true) return [];
+  aofPaths(manifestFile = this.location.config.manifestFile): string[] {
+    const aofDirectory = join(this.location.directory, dirname(manifestFile));
+    if (this.disk.statusSync(aofDirectory)?.isDirectory !== true) return [];
     return this.disk
-      .listDirectorySync(logDirectory)
+      .listDirectorySync(aofDirectory)
       .filter((name) => name.startsWith(basename(manifestFile, '.manifest')))
-      .map((name) => join(logDirectory, name));
+      .map((name) => join(aofDirectory, name));
   }
 
   /** The Unix time of the last change of the AOF; undefined if the disk does not report it. */
   get lastWriteMs(): number | undefined {
     try {
-      const timesMs = this.logPaths()
-        .filter((path) => LOG_FILE.test(path))
+      const timesMs = this.aofPaths()
+        .filter((path) => AOF_FILE_PATTERN.test(path))
         .flatMap((path) => this.disk.timesSync?.(path)?.modifiedMs ?? []);
       return timesMs.length === 0 ? undefined : Math.max(0, Math.ceil(maxOf(timesMs)));
     } catch (error) {
@@ -137,15 +137,15 @@ export class ServerFiles {
     if (this.disk.statusSync(directory) === null) return [];
     const known = [
       join(directory, config.snapshotFile),
-      join(directory, config.oldLogFile),
-      ...this.logPaths(),
+      join(directory, config.legacyAofFile),
+      ...this.aofPaths(),
     ];
     // If the server has data to load, another snapshot is most likely a copy of those data, and is ignored.
-    const hasData = this.hasLog || this.hasSnapshot;
-    const { orphanedLogPaths } = this;
+    const hasData = this.hasAof || this.hasSnapshot;
+    const { orphanedAofPaths } = this;
     return dataFilesIn(this.disk, directory).filter((name) => {
       const path = join(directory, name);
-      if (known.includes(path)) return orphanedLogPaths.includes(path);
+      if (known.includes(path)) return orphanedAofPaths.includes(path);
       return !hasData || /^(?!.*(damaged|lost|rewound)-).*\.aof$/.test(name);
     });
   }
@@ -154,9 +154,9 @@ export class ServerFiles {
    * Moves the files of an AOF without a manifest away, so that the server's first AOF does not overwrite them.
    * @throws the system's error
    */
-  setOrphanedLogAside(nowMs: number): void {
+  setOrphanedAofAside(nowMs: number): void {
     const target = join(this.location.directory, `damaged-${timestampOf(nowMs)}`);
-    for (const path of this.orphanedLogPaths) {
+    for (const path of this.orphanedAofPaths) {
       this.disk.makeDirectorySync(target);
       moveTree(this.disk, path, join(target, basename(path)));
     }
@@ -166,8 +166,8 @@ export class ServerFiles {
    * Before the first start: the files of an AOF that has no manifest, and so looks like the result of an interrupted start. Files that the
    * repair would treat as corrupt are excluded.
    */
-  private get orphanedLogPaths(): string[] {
-    return this.hasLog || (this.hasLoggedWrites && !this.hasSnapshot) ? [] : this.logPaths();
+  private get orphanedAofPaths(): string[] {
+    return this.hasAof || (this.hasAofWrites && !this.hasSnapshot) ? [] : this.aofPaths();
   }
 
   get hasNodesFile(): boolean {
@@ -232,7 +232,7 @@ const KEPT_LINES: Readonly<Record<string, RegExp>> = {
   'sentinel known-sentinel': /^\S+ \S+ mymaster [\w.:%-]+ \d{5}( [0-9a-f]{40})?$/,
 };
 
-function isSoundLine(words: readonly string[]): boolean {
-  const key = words[0] === 'sentinel' ? `sentinel ${words[1]}` : words[0];
-  return words.length > 1 && (!Object.hasOwn(KEPT_LINES, key) || KEPT_LINES[key].test(words.join(' ')));
+function isValidLine(args: readonly string[]): boolean {
+  const key = args[0] === 'sentinel' ? `sentinel ${args[1]}` : args[0];
+  return args.length > 1 && (!Object.hasOwn(KEPT_LINES, key) || KEPT_LINES[key].test(args.join(' ')));
 }

@@ -5,8 +5,8 @@
  */
 import type { Platform } from '../../base/platform/platform.js';
 import type { ClientConnection } from '../../client/connection.js';
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
-import { LINK_PROBE_TIMEOUT_MS } from '../times.js';
+import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
+import { LINK_PROBE_TIMEOUT_MS } from '../timeouts.js';
 
 /** The burst fits into TCP's initial window, so it takes one round trip. */
 const BURST = 'x'.repeat(12_000);

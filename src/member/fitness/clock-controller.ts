@@ -1,13 +1,13 @@
 /** Keeps the dataset clock of this member's server at the time of the majority (decisions/group-time.ts). */
-import { MEMBER_COMMAND, type ClockCorrection } from '../../instance/administration/protocol.js';
+import { MEMBER_COMMAND, type ClockCorrection } from '../../instance/administration/member-protocol.js';
 import { majorityOf } from '../../failover/vote-count.js';
-import type { PartContext, ServerProcess } from '../components/server-process.js';
+import type { ComponentContext, ServerProcess } from '../components/server-process.js';
 import { decideCorrection } from '../decisions/group-time.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import { waiting, type Note } from '../model/note-kinds.js';
+import { waiting, type MemberCondition } from '../model/conditions.js';
 import type { Peers } from '../peers/peers.js';
-import { CLOCK_CONFIRMATION_MS, CLOCK_DISPUTE_MS, CLOCK_DISPUTE_WAIT_MS } from '../times.js';
+import { CLOCK_CONFIRMATION_MS, CLOCK_DISPUTE_MS, CLOCK_DISPUTE_WAIT_MS } from '../timeouts.js';
 
 export class ClockController {
   /** The group's time minus this machine's; null while it is unknown. */
@@ -17,16 +17,16 @@ export class ClockController {
    * can show which one is wrong.
    */
   isWaiting = false;
-  private readonly conditions: ConditionTimer<'differs' | 'disputed'>;
+  private readonly conditionTimer: ConditionTimer<'differs' | 'disputed'>;
   private local: LocalView | null = null;
   /** The last run of the server process that was sent a clock correction. */
-  private toldRun = 0;
+  private correctedRun = 0;
 
   constructor(
-    private readonly context: PartContext,
+    private readonly context: ComponentContext,
     private readonly peers: Pick<Peers, 'clockOffsetMs'>,
   ) {
-    this.conditions = new ConditionTimer(context.schedule);
+    this.conditionTimer = new ConditionTimer(context.schedule);
   }
 
   /** Polls the clocks, because they change without an event. */
@@ -37,23 +37,26 @@ export class ClockController {
   /** @param server null for a witness, which only reports its clock */
   reconcile(local: LocalView, server: ServerProcess | null): void {
     this.local = local;
-    const isNew = server !== null && server.run !== this.toldRun;
-    const shown = server?.view?.info.get('clock_correction_ms');
+    const isNew = server !== null && server.run !== this.correctedRun;
+    const reported = server?.view?.info.get('clock_correction_ms');
     if (isNew) this.correctionMs = null;
-    else if (shown !== undefined) this.correctionMs = shown === '' ? null : Number(shown);
+    else if (reported !== undefined) this.correctionMs = reported === '' ? null : Number(reported);
     const isDisputed = this.correctionMs === null && this.isDisputed(local);
-    this.isWaiting = !this.conditions.hasHeld('disputed', isDisputed, CLOCK_DISPUTE_WAIT_MS) && isDisputed;
+    this.isWaiting =
+      !this.conditionTimer.hasHeld('disputed', isDisputed, CLOCK_DISPUTE_WAIT_MS) && isDisputed;
     if (this.isWaiting) return;
     const wantedMs = this.decide(local);
     // A change waits for confirmation, because a delayed heartbeat looks like a clock offset until the next one. A new server is corrected
     // immediately, so that it never runs on a wrong clock.
-    if (!this.conditions.isDue('differs', wantedMs !== this.correctionMs, isNew ? 0 : CLOCK_CONFIRMATION_MS))
+    if (
+      !this.conditionTimer.isDue('differs', wantedMs !== this.correctionMs, isNew ? 0 : CLOCK_CONFIRMATION_MS)
+    )
       return;
     if (server === null) this.correctionMs = wantedMs;
     else if (server.isRunning) this.send(server, wantedMs);
   }
 
-  get notes(): Note[] {
+  get conditions(): MemberCondition[] {
     const text =
       'The clocks of the running members disagree, so keys do not expire until the other members have started.';
     return this.isWaiting ? [waiting(text, 'Start them, or correct the clocks.')] : [];
@@ -64,12 +67,12 @@ export class ClockController {
    * expire early.
    */
   private isDisputed(local: LocalView): boolean {
-    const { own, shard } = local;
+    const { localServer, shard } = local;
     const servers = shard.serversOf(shard.members);
     const running = servers.filter(({ view }) => view !== null);
     if (
       local.groupView.list.witnesses.length > 0 ||
-      shard.members.every((name) => name === own.name || this.peers.clockOffsetMs(name) !== null) ||
+      shard.members.every((name) => name === localServer.name || this.peers.clockOffsetMs(name) !== null) ||
       running.length >= majorityOf(shard.members.length) ||
       running.some(({ fitness }) => fitness?.clockCorrectionMs !== undefined)
     )
@@ -77,13 +80,13 @@ export class ClockController {
     // A member's clock offset arrives after its first report, and may be known before that member runs a server.
     return shard.members.some((name) => {
       const offsetMs = this.peers.clockOffsetMs(name) ?? (shard.serverOf(name) === undefined ? 0 : Infinity);
-      return name !== own.name && Math.abs(offsetMs) > CLOCK_DISPUTE_MS;
+      return name !== localServer.name && Math.abs(offsetMs) > CLOCK_DISPUTE_MS;
     });
   }
 
   private decide(local: LocalView): number | null {
-    const { own, shard } = local;
-    const others = shard.members.filter((name) => name !== own.name);
+    const { localServer, shard } = local;
+    const others = shard.members.filter((name) => name !== localServer.name);
     if (others.length === 0) return null;
     const offsetsMs: number[] = [];
     let presentMs = this.correctionMs;
@@ -100,15 +103,15 @@ export class ClockController {
   }
 
   private send(server: ServerProcess, correctionMs: number | null): void {
-    const formerRun = this.toldRun;
-    this.toldRun = server.run;
+    const formerRun = this.correctedRun;
+    this.correctedRun = server.run;
     const correction: ClockCorrection = {
       correctionMs,
       computedAtMs: this.context.machine.platform.clock.nowMs(),
     };
-    server.order([MEMBER_COMMAND, 'CLOCK', JSON.stringify(correction)], (problem) => {
-      if (problem === null) server.renewView();
-      else this.toldRun = formerRun;
+    server.sendCommand([MEMBER_COMMAND, 'CLOCK', JSON.stringify(correction)], (problem) => {
+      if (problem === null) server.refreshView();
+      else this.correctedRun = formerRun;
     });
   }
 }

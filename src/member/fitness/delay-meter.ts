@@ -4,26 +4,26 @@
  * The wait for the CPU is measured here and not in the server, because a master's own commands delay its timers.
  */
 import type { Platform, Timer } from '../../base/platform/platform.js';
-import { CLEAR_FACTOR } from '../decisions/fitness.js';
+import { SIGNIFICANT_FACTOR } from '../decisions/fitness.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Weakness } from '../model/report.js';
-import { HARMFUL_DELAYS_MS, HEARTBEAT_MS } from '../times.js';
+import { HARMFUL_DELAYS_MS, HEARTBEAT_MS } from '../timeouts.js';
 
-const WAKE_UPS = 20;
+const WAKE_UP_SAMPLES = 20;
 /** This many of the sampled wake-ups must be late for a CPU delay to be reported. One long pause delays only one wake-up. */
 const LATE_WAKE_UPS = 8;
-const ROUND_TRIPS = 10;
+const ROUND_TRIP_SAMPLES = 10;
 /** The minimum number of round trip samples, because the first responses include a handshake, and come from a member that is starting. */
-const FEWEST_ROUND_TRIPS = 3;
+const MIN_ROUND_TRIPS = 3;
 /** A reported delay stays until the measured one differs by this factor, because each change is sent to all members. */
-const NEWS_FACTOR = 1.5;
+const REPORT_THRESHOLD_FACTOR = 1.5;
 /** A CPU quota throttles a process at a fixed period. Steps of the golden ratio spread the wake-ups evenly over any such period. */
 const PHASE_STEP = (Math.sqrt(5) - 1) / 2;
 
 type Delay = Exclude<Weakness, 'link' | 'clock'>;
 
 export interface DelaySources {
-  mates(): readonly MemberName[];
+  peers(): readonly MemberName[];
   /** The round trip of the last response; null unless that member is reachable. */
   roundTripMs(name: MemberName): number | null;
   fsyncMs(): number;
@@ -55,14 +55,14 @@ export class DelayMeter {
     const { clock, timers } = this.platform;
     this.phase = (this.phase + PHASE_STEP) % 1;
     const sleepMs = Math.round(HEARTBEAT_MS * (0.5 + this.phase));
-    const [beganMs, cpuBeforeMs] = [clock.monotonicMs(), this.cpuMs];
+    const [startedAtMs, cpuBeforeMs] = [clock.monotonicMs(), this.cpuMs];
     this.timer = timers.after(sleepMs, () => {
-      const passedMs = clock.monotonicMs() - beganMs;
+      const passedMs = clock.monotonicMs() - startedAtMs;
       const latenessMs = passedMs - sleepMs;
       const usedCores = (this.cpuMs - cpuBeforeMs) / passedMs + this.sources.serverCores();
       this.measure(
         latenessMs,
-        latenessMs >= HARMFUL_DELAYS_MS.cpu / CLEAR_FACTOR && this.isOwnLoad(usedCores),
+        latenessMs >= HARMFUL_DELAYS_MS.cpu / SIGNIFICANT_FACTOR && this.isSelfInflicted(usedCores),
       );
       this.sleep();
     });
@@ -72,7 +72,7 @@ export class DelayMeter {
    * Whether the local proxy and server use up a core or their quota. Such delays are ignored, because they would follow the clients to any
    * other master.
    */
-  private isOwnLoad(usedCores: number): boolean {
+  private isSelfInflicted(usedCores: number): boolean {
     return usedCores > Math.min(1, this.platform.processes.cpuQuotaCores?.() ?? Infinity) / 2;
   }
 
@@ -81,14 +81,14 @@ export class DelayMeter {
     return 1000 * (user + system);
   }
 
-  private measure(latenessMs: number, isOwnLoad: boolean): void {
-    this.latenessesMs = [...this.latenessesMs, isOwnLoad ? 0 : latenessMs].slice(-WAKE_UPS);
-    if (!isOwnLoad)
-      this.roundTripsMs = new Map(this.sources.mates().map((name) => [name, this.roundTripsTo(name)]));
+  private measure(latenessMs: number, isSelfInflicted: boolean): void {
+    this.latenessesMs = [...this.latenessesMs, isSelfInflicted ? 0 : latenessMs].slice(-WAKE_UP_SAMPLES);
+    if (!isSelfInflicted)
+      this.roundTripsMs = new Map(this.sources.peers().map((name) => [name, this.roundTripsTo(name)]));
     this.delaysMs = {
-      cpu: this.steadied('cpu', ascending(this.latenessesMs).at(-LATE_WAKE_UPS) ?? 0),
-      disk: this.steadied('disk', this.sources.fsyncMs()),
-      distance: this.steadied('distance', this.distanceMs),
+      cpu: this.smoothed('cpu', ascending(this.latenessesMs).at(-LATE_WAKE_UPS) ?? 0),
+      disk: this.smoothed('disk', this.sources.fsyncMs()),
+      distance: this.smoothed('distance', this.distanceMs),
     };
   }
 
@@ -96,26 +96,28 @@ export class DelayMeter {
   private roundTripsTo(name: MemberName): readonly number[] {
     const known = this.roundTripsMs.get(name) ?? [];
     const lastMs = this.sources.roundTripMs(name);
-    return lastMs === null ? known : [...known, lastMs].slice(-ROUND_TRIPS);
+    return lastMs === null ? known : [...known, lastMs].slice(-ROUND_TRIP_SAMPLES);
   }
 
   /** The round trip to the nearest majority of the data members. It uses each member's fastest response, because load delays the others. */
   private get distanceMs(): number {
-    const quickestMs = [...this.roundTripsMs.values()].map((times) =>
-      times.length < FEWEST_ROUND_TRIPS ? 0 : ascending(times)[0],
+    const fastestMs = [...this.roundTripsMs.values()].map((times) =>
+      times.length < MIN_ROUND_TRIPS ? 0 : ascending(times)[0],
     );
-    return ascending(quickestMs).at(Math.ceil(quickestMs.length / 2) - 1) ?? 0;
+    return ascending(fastestMs).at(Math.ceil(fastestMs.length / 2) - 1) ?? 0;
   }
 
-  private steadied(weakness: Delay, measuredMs: number): number {
+  private smoothed(weakness: Delay, measuredMs: number): number {
     const reportedMs = this.delaysMs[weakness];
-    if (!isNews(reportedMs, measuredMs)) return reportedMs;
-    return measuredMs < HARMFUL_DELAYS_MS[weakness] / CLEAR_FACTOR ? 0 : Math.round(measuredMs);
+    if (!isSignificantChange(reportedMs, measuredMs)) return reportedMs;
+    return measuredMs < HARMFUL_DELAYS_MS[weakness] / SIGNIFICANT_FACTOR ? 0 : Math.round(measuredMs);
   }
 }
 
-export function isNews(reportedMs: number, measuredMs: number): boolean {
-  return measuredMs > reportedMs * NEWS_FACTOR || measuredMs < reportedMs / NEWS_FACTOR;
+export function isSignificantChange(reportedMs: number, measuredMs: number): boolean {
+  return (
+    measuredMs > reportedMs * REPORT_THRESHOLD_FACTOR || measuredMs < reportedMs / REPORT_THRESHOLD_FACTOR
+  );
 }
 
 function ascending(times: readonly number[]): number[] {

@@ -2,40 +2,46 @@
  * Applies decisions/fitness.ts: sets the server's election penalty, reports its weaknesses, and switches over from a master that is
  * degraded, or whose data differ from the majority's.
  */
-import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
+import { MAX_ELECTION_PENALTY } from '../../base/config/directives/replication.js';
 import { reasonOf } from '../../client/errors.js';
 import { ReplyError } from '../../client/reply.js';
 import {
-  decideHandOver,
-  handicapOf,
-  isWorthNote,
+  decideSwitchover,
+  electionPenaltyOf,
+  isWorthReporting,
   successorOfOutvoted,
   weaknessesOf,
-  weaknessNote,
-  type Copy,
-  type HandOver,
+  weaknessCondition,
+  type ServerFitness,
+  type SwitchoverDecision,
 } from '../decisions/fitness.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { isSpreadEvenlyWith } from '../decisions/shard-roles.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import { memberOfServer, serverAddress, type MemberName } from '../model/member-list.js';
 import { NO_EVICTION } from '../model/memory-budget.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import { WEAKNESSES, type Fitness, type Weakness } from '../model/report.js';
-import { hasReached } from '../model/schedule.js';
+import { hasReached } from '../model/reconcile-scheduler.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { decideFloor, exceedsOwnLimit, floorNote, memoryNote, shortageOn } from '../decisions/capacity.js';
+import {
+  decideMemoryFloor,
+  exceedsLocalLimit,
+  overLimitCondition,
+  lowMemoryCondition,
+  shortageOn,
+} from '../decisions/capacity.js';
 import type { Leader } from '../decisions/shard-view.js';
 import type { Peers } from '../peers/peers.js';
-import { connectAs, type PortContext } from '../sentinel-port/context.js';
+import { connectAs, type SentinelPortContext } from '../sentinel-port/context.js';
 import {
   COMMAND_TIMEOUT_MS,
   LOAD_CYCLE_MS,
   OUTVOTED_MASTER_MS,
   PREDECESSOR_STOP_MS,
   WEAK_MASTER_MS,
-  WEAKNESS_NOTE_DELAY_MS,
-} from '../times.js';
+  WEAKNESS_REPORT_DELAY_MS,
+} from '../timeouts.js';
 import { ClockController } from './clock-controller.js';
 import { DelayMeter } from './delay-meter.js';
 import { LinkMeter } from './link-meter.js';
@@ -45,7 +51,7 @@ import { TakeoverController } from './takeover-controller.js';
  * A member waits this many times longer before its next switchover than before its first, because a switchover can fail, and an election
  * can undo it.
  */
-const REPETITION_FACTOR = 30;
+const RETRY_DELAY_FACTOR = 30;
 
 export class FitnessController {
   readonly clock: ClockController;
@@ -53,7 +59,7 @@ export class FitnessController {
   readonly links: LinkMeter;
   private readonly takeover: TakeoverController;
   private linkDelayMs = 0;
-  private readonly conditions: ConditionTimer<
+  private readonly conditionTimer: ConditionTimer<
     Weakness | MemberName | 'leading' | 'outclassed' | 'outvoted' | 'sound master'
   >;
   private server: ServerProcess | null = null;
@@ -65,7 +71,7 @@ export class FitnessController {
   /** Why this replica would evict keys as the master. */
   private shortage: string | null = null;
   private floorBytes = NO_EVICTION;
-  private hasToldHandicap = false;
+  private hasSetElectionPenalty = false;
   private yieldedFor: Weakness | undefined;
   private nextAttemptAtMs = -Infinity;
   private nextResignationAtMs = -Infinity;
@@ -77,16 +83,16 @@ export class FitnessController {
   } | null = null;
 
   constructor(
-    private readonly context: PortContext,
+    private readonly context: SentinelPortContext,
     peers: Pick<Peers, 'roundTripMs' | 'clockOffsetMs'>,
   ) {
     const { platform } = context.machine;
-    this.conditions = new ConditionTimer(context.schedule);
+    this.conditionTimer = new ConditionTimer(context.schedule);
     this.clock = new ClockController(context, peers);
     this.links = new LinkMeter(context);
     this.takeover = new TakeoverController(context.schedule, this.links);
     this.meter = new DelayMeter(platform, {
-      mates: () => this.peerNames,
+      peers: () => this.peerNames,
       roundTripMs: (name) => peers.roundTripMs(name),
       fsyncMs: () => this.numberInView('usual_fsync_ms'),
       serverCores: () => context.usedCores(),
@@ -107,7 +113,7 @@ export class FitnessController {
   /** @param isQuiet the group is healthy, and this member's proxy has no clients */
   heartbeat(isQuiet: boolean): void {
     this.clock.heartbeat();
-    if (!isQuiet || this.server?.view?.isIdle === false) this.links.hurry();
+    if (!isQuiet || this.server?.view?.isIdle === false) this.links.probeIdleMasterNow();
   }
 
   /** Stops the link probes until the next reconciliation, because the member no longer participates in the group. */
@@ -121,12 +127,13 @@ export class FitnessController {
   }
 
   /** @param server null for a witness */
-  reconcile(local: LocalView, server: ServerProcess | null): Note[] {
-    const { conditions } = this;
+  reconcile(local: LocalView, server: ServerProcess | null): MemberCondition[] {
+    const { conditionTimer } = this;
     this.meter.start();
     this.server = server;
     this.peerNames = server === null ? [] : local.peers;
-    const shortage = server === null ? null : shortageOn(local.groupView, local.shard, local.own.name);
+    const shortage =
+      server === null ? null : shortageOn(local.groupView, local.shard, local.localServer.name);
     // Without a master the size of the data is unknown, so the last result is kept for the election.
     if (local.shard.master !== null) this.shortage = shortage;
     const isOutvoted = this.numberInView('is_outvoted') === 1;
@@ -142,56 +149,61 @@ export class FitnessController {
     const followed =
       recordedMaster(server, this.context.settings.shard?.number) ?? shard.leader?.name ?? null;
     this.links.reconcile(local, followed);
-    this.linkDelayMs = Math.round(links.delayMs(local.own.name));
-    const own = { name: local.own.name, ...this.report };
+    this.linkDelayMs = Math.round(links.delayMs(local.localServer.name));
+    const own = { name: local.localServer.name, ...this.report };
     const others = shard
       .serversOf(this.peerNames)
       .flatMap(({ name, fitness }) => (fitness === undefined ? [] : { name, ...fitness }));
-    this.tellHandicap(isLastResort ? GREATEST_HANDICAP : handicapOf(own));
-    this.floorBytes = decideFloor(local, this.floorBytes);
+    this.setElectionPenalty(isLastResort ? MAX_ELECTION_PENALTY : electionPenaltyOf(own));
+    this.floorBytes = decideMemoryFloor(local, this.floorBytes);
     server?.ensure('floor', ['CONFIG', 'SET', 'memory-limit-floor', String(this.floorBytes)]);
     if (server !== null) this.takeover.reconcile(local, server, followed, [own, ...others]);
 
     const weaknesses = weaknessesOf(own, others);
-    const isMaster = local.own.view?.isLeading === true;
+    const isMaster = local.localServer.view?.isLeading === true;
     const accepted = this.acceptedWeaknesses(local, weaknesses);
     const fitsLayout = (name: MemberName): boolean => isSpreadEvenlyWith(local, name);
-    const handOver = isMaster ? decideHandOver(own, others, accepted, fitsLayout) : null;
-    if (conditions.hasHeld('outclassed', handOver !== null, WEAK_MASTER_MS) && handOver !== null)
-      this.handOver(local, own, handOver);
+    const plannedSwitchover = isMaster ? decideSwitchover(own, others, accepted, fitsLayout) : null;
+    if (
+      conditionTimer.hasHeld('outclassed', plannedSwitchover !== null, WEAK_MASTER_MS) &&
+      plannedSwitchover !== null
+    )
+      this.plannedSwitchover(local, own, plannedSwitchover);
 
-    if (conditions.hasHeld('outvoted', isMaster && isOutvoted, OUTVOTED_MASTER_MS))
+    if (conditionTimer.hasHeld('outvoted', isMaster && isOutvoted, OUTVOTED_MASTER_MS))
       this.resign(local, others);
 
     const master = [own, ...others].find(({ name }) => name === shard.master?.name);
     const hasWeakMaster = master !== undefined && weaknessesOf(master, [own, ...others]).length > 0;
-    if (conditions.hasHeld('sound master', !hasWeakMaster, LOAD_CYCLE_MS)) this.yieldedFor = undefined;
+    if (conditionTimer.hasHeld('sound master', !hasWeakMaster, LOAD_CYCLE_MS)) this.yieldedFor = undefined;
 
-    const linkNotes = local.peers.flatMap((name) => {
-      const note = links.noteOn(own.name, name);
-      return conditions.hasHeld(name, note !== null, WEAKNESS_NOTE_DELAY_MS) && note !== null ? note : [];
+    const linkConditions = local.peers.flatMap((name) => {
+      const condition = links.conditionFor(own.name, name);
+      return conditionTimer.hasHeld(name, condition !== null, WEAKNESS_REPORT_DELAY_MS) && condition !== null
+        ? condition
+        : [];
     });
     return WEAKNESSES.filter((each) => each !== 'link')
-      .filter((each) => conditions.hasHeld(each, weaknesses.includes(each), WEAKNESS_NOTE_DELAY_MS))
-      .filter((each) => isWorthNote(each, own, others, isMaster))
-      .map((each) => weaknessNote(own, each))
-      .concat(linkNotes, this.memoryNotes(local));
+      .filter((each) => conditionTimer.hasHeld(each, weaknesses.includes(each), WEAKNESS_REPORT_DELAY_MS))
+      .filter((each) => isWorthReporting(each, own, others, isMaster))
+      .map((each) => weaknessCondition(own, each))
+      .concat(linkConditions, this.memoryConditions(local));
   }
 
-  private memoryNotes(local: LocalView): Note[] {
-    if (this.shortage !== null) return [memoryNote(local.own.name, this.shortage)];
+  private memoryConditions(local: LocalView): MemberCondition[] {
+    if (this.shortage !== null) return [lowMemoryCondition(local.localServer.name, this.shortage)];
     const hasFloor = this.floorBytes > 0 && this.floorBytes !== NO_EVICTION;
-    return hasFloor && exceedsOwnLimit(local) ? [floorNote(local.own.name)] : [];
+    return hasFloor && exceedsLocalLimit(local) ? [overLimitCondition(local.localServer.name)] : [];
   }
 
   private numberInView(name: string): number {
     return Number(this.server?.view?.info.get(name) ?? 0);
   }
 
-  private tellHandicap(handicap: number): void {
-    this.hasToldHandicap ||= handicap > 0;
-    if (this.hasToldHandicap)
-      this.server?.ensure('handicap', ['CONFIG', 'SET', 'durable-handicap', String(handicap)]);
+  private setElectionPenalty(penalty: number): void {
+    this.hasSetElectionPenalty ||= penalty > 0;
+    if (this.hasSetElectionPenalty)
+      this.server?.ensure('handicap', ['CONFIG', 'SET', 'durable-handicap', String(penalty)]);
   }
 
   /**
@@ -199,11 +211,11 @@ export class FitnessController {
    * same command, but is no such choice.
    */
   private acceptedWeaknesses(
-    { groupView, own: { view }, shard }: LocalView,
+    { groupView, localServer: { view }, shard }: LocalView,
     weaknesses: readonly Weakness[],
   ): readonly Weakness[] {
     if (view === null) return [];
-    const isEstablished = this.conditions.hasHeld('leading', view.master === null, PREDECESSOR_STOP_MS);
+    const isEstablished = this.conditionTimer.hasHeld('leading', view.master === null, PREDECESSOR_STOP_MS);
     if (view.master !== null) {
       const { master, leader } = shard;
       if (master !== null && leader !== null)
@@ -220,40 +232,46 @@ export class FitnessController {
    * Switches over from a master whose data differ from the majority's. Unlike a degraded master it does not wait for a steady group,
    * because its clients may read wrong values.
    */
-  private resign(local: LocalView, others: readonly Copy[]): void {
+  private resign(local: LocalView, others: readonly ServerFitness[]): void {
     const { schedule, log } = this.context;
-    const { groupView, shard, own } = local;
+    const { groupView, shard, localServer } = local;
     const successor = successorOfOutvoted(
       others.filter(({ name }) => shard.isInSync(name) && groupView.reportOf(name)?.phase === 'running'),
     );
     if (successor === undefined || !hasReached(schedule, this.nextResignationAtMs)) return;
     this.nextResignationAtMs = schedule.monotonicMs() + 2 * COMMAND_TIMEOUT_MS;
-    log.warning(`The data of ${own.name} differ from those of the majority. Switching over to ${successor}.`);
+    log.warning(
+      `The data of ${localServer.name} differ from those of the majority. Switching over to ${successor}.`,
+    );
     this.switchOver(local, successor);
   }
 
-  private handOver(local: LocalView, own: Copy, { successor, weakness }: HandOver): void {
+  private plannedSwitchover(
+    local: LocalView,
+    own: ServerFitness,
+    { successor, weakness }: SwitchoverDecision,
+  ): void {
     const { context } = this;
     const nowMs = context.machine.platform.clock.monotonicMs();
     if (nowMs < this.nextAttemptAtMs || !local.groupView.isSteady) return;
-    this.nextAttemptAtMs = nowMs + REPETITION_FACTOR * WEAK_MASTER_MS;
+    this.nextAttemptAtMs = nowMs + RETRY_DELAY_FACTOR * WEAK_MASTER_MS;
     this.yieldedFor = weakness;
-    context.log.notice(`${weaknessNote(own, weakness).text} Switching over to ${successor}.`);
+    context.log.notice(`${weaknessCondition(own, weakness).text} Switching over to ${successor}.`);
     this.switchOver(local, successor);
   }
 
-  private switchOver({ groupView, own }: LocalView, successor: MemberName): void {
+  private switchOver({ groupView, localServer }: LocalView, successor: MemberName): void {
     const { context } = this;
     const { host, port } = serverAddress(successor, context.settings);
-    const [receiver, order] = groupView.list.isCluster
+    const [receiver, command] = groupView.list.isCluster
       ? [{ host, port }, ['CLUSTER', 'FAILOVER']]
       : [
-          serverAddress(own.name, context.settings),
+          serverAddress(localServer.name, context.settings),
           ['FAILOVER', 'TO', host, `${port}`, 'TIMEOUT', `${COMMAND_TIMEOUT_MS}`],
         ];
     const connection = connectAs(context, 'member', receiver);
     connection.ask(
-      order,
+      command,
       (error, reply) => {
         connection.close();
         const problem = error ?? (reply instanceof ReplyError ? reply : null);

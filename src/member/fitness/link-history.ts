@@ -1,10 +1,10 @@
 /** The recent probes of one link. Pure. */
-import { CONCLUSIVE_STALLS } from '../decisions/links.js';
-import { LINK_LATE_MS, LINK_WINDOW_MS } from '../times.js';
+import { CONCLUSIVE_STALLS } from '../decisions/link-health.js';
+import { LINK_LATE_MS, LINK_WINDOW_MS } from '../timeouts.js';
 
 const KEPT_ROUND_TRIPS = 10;
 /** The minimum divisor for the mean delay, because a mean over fewer probes would overrate the first stall. */
-const FEWEST_PROBES = 100;
+const MIN_PROBES = 100;
 /** A link is considered repaired when it has gone without a stall for this many times its usual gap between stalls. */
 const GAPS_UNTIL_REPAIRED = 10;
 
@@ -21,7 +21,7 @@ export class LinkHistory {
 
   /** The time that stalls add to the average probe. */
   get delayMs(): number {
-    return this.stalledMs / Math.max(FEWEST_PROBES, this.probes.length);
+    return this.stalledMs / Math.max(MIN_PROBES, this.probes.length);
   }
 
   add(atMs: number, elapsedMs: number, isStall: boolean): void {
@@ -34,7 +34,7 @@ export class LinkHistory {
     if (this.stalls >= CONCLUSIVE_STALLS) this.forgetRepairedFault();
     this.roundTripMs = probes
       .slice(-KEPT_ROUND_TRIPS)
-      .reduce((least, each) => Math.min(least, each.elapsedMs), LINK_LATE_MS);
+      .reduce((minMs, each) => Math.min(minMs, each.elapsedMs), LINK_LATE_MS);
   }
 
   private forgetRepairedFault(): void {
@@ -42,7 +42,7 @@ export class LinkHistory {
     const first = probes.findIndex(({ stalledMs }) => stalledMs > 0);
     const last = probes.findLastIndex(({ stalledMs }) => stalledMs > 0);
     const usualGap = (last - first) / (this.stalls - 1);
-    if (probes.length - last <= Math.max(FEWEST_PROBES, GAPS_UNTIL_REPAIRED * usualGap)) return;
+    if (probes.length - last <= Math.max(MIN_PROBES, GAPS_UNTIL_REPAIRED * usualGap)) return;
     probes.splice(0, last + 1);
     this.stalls = this.stalledMs = 0;
   }

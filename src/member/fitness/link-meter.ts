@@ -1,12 +1,12 @@
 /** Probes the other servers of this member's group or shard: rarely while all is well, and often enough for statistics after a stall. */
-import { HEARTBEAT_MS } from '../../failover/durable/times.js';
+import { HEARTBEAT_MS } from '../../failover/durable/timeouts.js';
 import type { LocalView } from '../decisions/local-view.js';
-import { CONCLUSIVE_STALLS } from '../decisions/links.js';
+import { CONCLUSIVE_STALLS } from '../decisions/link-health.js';
 import { serverAddress, type MemberName } from '../model/member-list.js';
 import type { LinkReport } from '../model/report.js';
-import { connectAs, type PortContext } from '../sentinel-port/context.js';
-import { DEFAULT_DOWN_AFTER_MS, LINK_BURST_MS, LINK_PROBE_INTERVALS_MS } from '../times.js';
-import { isNews } from './delay-meter.js';
+import { connectAs, type SentinelPortContext } from '../sentinel-port/context.js';
+import { DEFAULT_DOWN_AFTER_MS, LINK_BURST_MS, LINK_PROBE_INTERVALS_MS } from '../timeouts.js';
+import { isSignificantChange } from './delay-meter.js';
 import { LinkProbe, type LinkProbeOwner } from './link-probe.js';
 
 export class LinkMeter {
@@ -19,12 +19,12 @@ export class LinkMeter {
   private burstEndMs = -Infinity;
   private reportedStalls = 0;
 
-  constructor(private readonly context: PortContext) {}
+  constructor(private readonly context: SentinelPortContext) {}
 
   reconcile(local: LocalView, master: MemberName | null): void {
     const { probes, local: former } = this;
-    const { own, shard, peers } = local;
-    const isNewMaster = master !== this.master || own.view?.term !== former?.own.view?.term;
+    const { localServer, shard, peers } = local;
+    const isNewMaster = master !== this.master || localServer.view?.term !== former?.localServer.view?.term;
     this.local = local;
     this.master = master;
     for (const [name, probe] of probes) {
@@ -56,7 +56,7 @@ export class LinkMeter {
   }
 
   /** Probes the master now if it was idle at its last probe, because clients may be waiting for it. */
-  hurry(): void {
+  probeIdleMasterNow(): void {
     if (this.masterProbe?.isServerIdle === true) this.masterProbe.probe();
   }
 
@@ -127,7 +127,9 @@ export class LinkMeter {
       const stalls = Math.min(history.stalls, CONCLUSIVE_STALLS);
       const known = this.report.find((link) => link.name === name);
       const isSame =
-        known?.state === state && known.stalls === stalls && !isNews(known.delayMs, history.delayMs);
+        known?.state === state &&
+        known.stalls === stalls &&
+        !isSignificantChange(known.delayMs, history.delayMs);
       links.push(isSame ? known : { name, state, stalls, delayMs: history.delayMs });
     }
     if (links.length === this.report.length && links.every((link) => this.report.includes(link))) return;

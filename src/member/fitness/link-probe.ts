@@ -2,8 +2,8 @@
  * Measures the link from this member to another member's server, with short and padded probes at the port that replicas and proxies use.
  * Packet loss and flapping show as stalled probes. A blocked port and dropped large packets leave the probes without a response.
  */
-import { PROBE_PADDING } from '../../base/resp/observers.js';
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { PROBE_PADDING } from '../../base/resp/well-known-names.js';
+import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
@@ -14,7 +14,7 @@ import {
   LINK_PROBE_TIMEOUT_MS,
   LINK_RECONNECT_MS,
   LINK_STALL_MS,
-} from '../times.js';
+} from '../timeouts.js';
 import { CapacityProbe } from './capacity-probe.js';
 import { LinkHistory } from './link-history.js';
 import { ThroughputBaseline } from './throughput-baseline.js';
@@ -118,14 +118,14 @@ export class LinkProbe {
   private send(
     connection: ClientConnection,
     isPadded: boolean,
-    onAnswer = (reply: Reply): void => this.onAnswer(connection, reply),
+    onResponse = (reply: Reply): void => this.onResponse(connection, reply),
   ): void {
     connection.ask(
       [MEMBER_COMMAND, 'PROBE', isPadded ? PROBE_PADDING : ''],
       (error, reply) => {
-        if (error === null) onAnswer(reply);
+        if (error === null) onResponse(reply);
         // An authentication error also proves that the link works.
-        else if (error instanceof ReplyError) this.onAnswer(connection, null);
+        else if (error instanceof ReplyError) this.onResponse(connection, null);
         else this.wasConnected = false;
       },
       LINK_PROBE_TIMEOUT_MS,
@@ -153,7 +153,7 @@ export class LinkProbe {
     owner.onResult('unanswered');
   }
 
-  private onAnswer(connection: ClientConnection, reply: Reply): void {
+  private onResponse(connection: ClientConnection, reply: Reply): void {
     const { nowMs, state, wasConnected } = this;
     const elapsedMs = nowMs - (this.sentAtMs ?? nowMs);
     const [loadedAgoMs, isIdle, heavyAgoMs, heavyBytesPerSecond] = Array.isArray(reply) ? reply : [];

@@ -2,21 +2,21 @@
  * Makes this member's replica replace a master with bad links. The replica takes the initiative, because the master may not receive the
  * reports, and so cannot be asked to switch over.
  */
-import { MEMBER_COMMAND } from '../../instance/administration/protocol.js';
+import { MEMBER_COMMAND } from '../../instance/administration/member-protocol.js';
 import type { Takeover } from '../../instance/administration/takeover.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { rankSuccessors, type Copy } from '../decisions/fitness.js';
+import { rankSuccessors, type ServerFitness } from '../decisions/fitness.js';
 import type { LocalView } from '../decisions/local-view.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import type { MemberName } from '../model/member-list.js';
-import { hasReached, type Deadlines } from '../model/schedule.js';
-import { ELECTION_MS, LONGEST_RETRY_MS, TAKEOVER_STAGGER_MS, UNRELIABLE_MASTER_MS } from '../times.js';
+import { hasReached, type Deadlines } from '../model/reconcile-scheduler.js';
+import { ELECTION_MS, MAX_RETRY_DELAY_MS, TAKEOVER_STAGGER_MS, UNRELIABLE_MASTER_MS } from '../timeouts.js';
 import type { LinkMeter } from './link-meter.js';
 
 export class TakeoverController {
   /** The term of the last master that this replica has tried to replace. */
   attemptedTerm: number | null = null;
-  private readonly conditions: ConditionTimer<'unreliable' | 'turn'>;
+  private readonly conditionTimer: ConditionTimer<'unreliable' | 'turn'>;
   private attemptedAtMs = -Infinity;
   private backoffMs = 0;
 
@@ -24,39 +24,43 @@ export class TakeoverController {
     private readonly deadlines: Deadlines,
     private readonly meter: Pick<LinkMeter, 'isMasterHeard'>,
   ) {
-    this.conditions = new ConditionTimer(deadlines);
+    this.conditionTimer = new ConditionTimer(deadlines);
   }
 
   reconcile(
     local: LocalView,
     server: ServerProcess,
     master: MemberName | null,
-    copies: readonly Copy[],
+    servers: readonly ServerFitness[],
   ): void {
-    const { conditions, deadlines } = this;
-    const { own, links, shard } = local;
-    const rank = master === null ? -1 : rankSuccessors(master, copies, links).indexOf(own.name);
+    const { conditionTimer, deadlines } = this;
+    const { localServer, links, shard } = local;
+    const rank = master === null ? -1 : rankSuccessors(master, servers, links).indexOf(localServer.name);
     const isUnreachable = master !== null && links.isUnreachable(master);
-    const hasLasted = conditions.hasHeld('unreliable', rank >= 0, UNRELIABLE_MASTER_MS);
+    const hasLasted = conditionTimer.hasHeld('unreliable', rank >= 0, UNRELIABLE_MASTER_MS);
     const isDue =
       rank >= 0 && (isUnreachable || hasLasted) && hasReached(deadlines, this.attemptedAtMs + this.backoffMs);
     // Replicas try in the order of their rank, because the best one may lack the last writes, and lose.
-    if (!conditions.isDue('turn', isDue, rank * TAKEOVER_STAGGER_MS) || master === null || own.view === null)
+    if (
+      !conditionTimer.isDue('turn', isDue, rank * TAKEOVER_STAGGER_MS) ||
+      master === null ||
+      localServer.view === null
+    )
       return;
 
     const nowMs = deadlines.monotonicMs();
-    const isRepetition = nowMs - this.attemptedAtMs < 2 * LONGEST_RETRY_MS;
-    this.backoffMs = isRepetition ? Math.min(LONGEST_RETRY_MS, 2 * this.backoffMs) : ELECTION_MS / 2;
+    const isRepetition = nowMs - this.attemptedAtMs < 2 * MAX_RETRY_DELAY_MS;
+    this.backoffMs = isRepetition ? Math.min(MAX_RETRY_DELAY_MS, 2 * this.backoffMs) : ELECTION_MS / 2;
     this.attemptedAtMs = nowMs;
-    this.attemptedTerm = own.view.term;
+    this.attemptedTerm = localServer.view.term;
     // The master is known to be alive if it is reachable, or if it reports that it has lost its replicas, which only a running server can
     // notice.
     const isMasterAlive =
       !isUnreachable ||
       this.meter.isMasterHeard ||
       (shard.viewOf(master) !== null && !shard.isInSync(master));
-    const takeover: Takeover = { term: own.view.term, isMasterAlive };
-    server.order([MEMBER_COMMAND, 'TAKEOVER', JSON.stringify(takeover)]);
+    const takeover: Takeover = { term: localServer.view.term, isMasterAlive };
+    server.sendCommand([MEMBER_COMMAND, 'TAKEOVER', JSON.stringify(takeover)]);
     deadlines.wakeAt?.(nowMs + this.backoffMs);
   }
 }

@@ -4,7 +4,7 @@
  * Both stall probes, but a congested link keeps its throughput, whereas a flapping or lossy one falls far below what it has carried without
  * stalls.
  */
-import { LINK_WINDOW_MS } from '../times.js';
+import { LINK_WINDOW_MS } from '../timeouts.js';
 
 /** A throughput must be sustained for this time, because the server reports a moving average, which one large value raises only briefly. */
 const SUSTAINED_MS = 3000;

@@ -1,5 +1,5 @@
 /** Measures how long conditions have held, so that a member acts only on those that the group does not fix by itself. */
-import { hasReached, type Deadlines } from './schedule.js';
+import { hasReached, type Deadlines } from './reconcile-scheduler.js';
 
 export class ConditionTimer<Subject extends string> {
   private readonly sinceMs = new Map<Subject, number>();

@@ -3,12 +3,12 @@
  * Pure.
  */
 import * as v from 'valibot';
-import { hex, type Shaped } from '../../base/platform/json-shapes.js';
+import { hex, type Shaped } from '../../base/platform/json-schemas.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import { compareLabels, labelShape, originShape } from '../../replication/dataset/identity.js';
 import type { Keyring } from './keyring.js';
 
-const MAX_REPLACED = 32;
+const MAX_REPLACED_DATASETS = 32;
 
 export const groupIdentityShape = v.object({
   label: labelShape,
@@ -18,7 +18,7 @@ export const groupIdentityShape = v.object({
 export type GroupIdentity = Shaped<typeof groupIdentityShape>;
 
 /** Evidence of existing data, which suggests that a new, empty group may wrongly replace one with data. */
-export const signShape = v.object({
+export const dataEvidenceShape = v.object({
   /**
    * `file` and `backup` prove that data exist. The backup location is `unread` before the first attempt to read it, and `unreadable` after
    * a failed one.
@@ -30,7 +30,7 @@ export const signShape = v.object({
   /** The latest dataset in the backup location. */
   origin: v.optional(originShape),
 });
-export type Sign = Shaped<typeof signShape>;
+export type DataEvidence = Shaped<typeof dataEvidenceShape>;
 
 /**
  * The dataset id derives from the digest of the group's first secret, which all members and sidecars have in every release. A founding and
@@ -41,15 +41,15 @@ export function datasetIdOf(hash: Hashing, { origin }: Pick<Keyring, 'origin'>):
 }
 
 /** Merges another member's identity, keeping the latest branch. Returns `current` itself if the other has nothing new. */
-export function mergedIdentity(own: GroupIdentity, other: GroupIdentity | undefined): GroupIdentity {
-  if (other?.label.id !== own.label.id) return own;
-  const isLater = compareLabels(other.label, own.label) > 0;
-  return withReplaced(isLater ? { ...own, label: other.label } : own, other.replaces);
+export function mergedIdentity(current: GroupIdentity, other: GroupIdentity | undefined): GroupIdentity {
+  if (other?.label.id !== current.label.id) return current;
+  const isLater = compareLabels(other.label, current.label) > 0;
+  return withReplaced(isLater ? { ...current, label: other.label } : current, other.replaces);
 }
 
 /** Adds ids to `replaces`, or returns `identity` itself if it has them all. A full list accepts no more, so that merging converges. */
 export function withReplaced(identity: GroupIdentity, ids: readonly string[]): GroupIdentity {
-  const replaces = [...new Set([...identity.replaces, ...ids])].slice(0, MAX_REPLACED);
+  const replaces = [...new Set([...identity.replaces, ...ids])].slice(0, MAX_REPLACED_DATASETS);
   return replaces.length === identity.replaces.length ? identity : { ...identity, replaces };
 }
 
@@ -58,7 +58,7 @@ export function withReplaced(identity: GroupIdentity, ids: readonly string[]): G
  * an operator's consent starts another branch.
  */
 export function isWithheld(
-  group: { readonly signs?: readonly Sign[] } | null,
+  group: { readonly signs?: readonly DataEvidence[] } | null,
   identity?: GroupIdentity,
 ): boolean {
   return (

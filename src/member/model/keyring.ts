@@ -5,7 +5,7 @@
  * all log in with it (`switched`), and none accepts the old one (`settled`). Members adopt the latest keyring that they see.
  */
 import * as v from 'valibot';
-import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import { memberName, type MemberName } from './member-list.js';
 

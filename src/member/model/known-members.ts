@@ -30,19 +30,19 @@ export function isActive({ phase, group }: Report): boolean {
 /**
  * The list that most members have. In a tie it is the one on which they last agreed, or else the closest match to the reachable members.
  */
-export function usualList(reports: readonly Report[]): MemberList | undefined {
-  const answering = [
+export function prevailingList(reports: readonly Report[]): MemberList | undefined {
+  const responding = [
     ...new Set(reports.flatMap((report) => [report, ...report.reachedRuns]).map(({ name }) => name)),
   ];
   const holders = (list: MemberList): number =>
     reports.filter((each) => describeList(each.list) === describeList(list)).length;
   const agreements = ({ names }: MemberList): number =>
     reports.filter(({ agreedNames }) => agreedNames?.toSorted().join() === names.toSorted().join()).length;
-  const misfits = ({ names }: MemberList): number =>
-    names.filter((name) => !answering.includes(name)).length +
-    answering.filter((name) => !names.includes(name)).length;
+  const mismatches = ({ names }: MemberList): number =>
+    names.filter((name) => !responding.includes(name)).length +
+    responding.filter((name) => !names.includes(name)).length;
   return reports
     .map(({ list }) => list)
-    .sort((a, b) => holders(b) - holders(a) || agreements(b) - agreements(a) || misfits(a) - misfits(b))
+    .sort((a, b) => holders(b) - holders(a) || agreements(b) - agreements(a) || mismatches(a) - mismatches(b))
     .at(0);
 }

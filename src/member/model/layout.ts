@@ -1,6 +1,6 @@
 /** The stored layout of a cluster: which members run which shard. Pure. */
 import * as v from 'valibot';
-import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
 import { MAX_SHARDS, memberName, type MemberName } from './member-list.js';
 import { machineMemoryShape, type MachineMemory } from './memory-budget.js';
 
@@ -96,8 +96,8 @@ export function isSameShard(a: ShardId | undefined, b: ShardId | undefined): boo
 
 /** The id of a shard's server. It differs for a new directory of the member, and for a later shard with the same number. */
 export function serverId(memberId: string, shard: ShardId | undefined): string {
-  const parts = shard === undefined ? [] : [shard.number, shard.since];
-  return memberId + parts.map((part) => part.toString(16).padStart(6, '0')).join('');
+  const fields = shard === undefined ? [] : [shard.number, shard.since];
+  return memberId + fields.map((part) => part.toString(16).padStart(6, '0')).join('');
 }
 
 /** The members that run a server of the shard. */
@@ -132,7 +132,7 @@ export function nextVersion<Kind extends Layout>(layout: Kind, change: Partial<K
 export function memoryDivisorOf(placement: readonly (readonly MemberName[])[]): number {
   const counts = new Map<MemberName, number>();
   for (const name of placement.flat()) counts.set(name, (counts.get(name) ?? 0) + 1);
-  return [...counts.values()].reduce((most, each) => Math.max(most, each), 1);
+  return [...counts.values()].reduce((max, each) => Math.max(max, each), 1);
 }
 
 const names = v.array(memberName);

@@ -1,6 +1,6 @@
 /** Divides a member's memory among the data and the buffers of its servers. Explicit settings override the results. Pure. */
 import * as v from 'valibot';
-import { count, type Shaped } from '../../base/platform/json-shapes.js';
+import { count, type Shaped } from '../../base/platform/json-schemas.js';
 
 const MIB = 1024 * 1024;
 /** The memory of an idle member with one server. */

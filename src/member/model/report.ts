@@ -1,14 +1,28 @@
 /**
- * The description that a member gives of itself and of its servers. All decisions of a member rest on these reports.
- * All names in them are those of members.
+ * The *report*: the description that a member publishes of itself and of its servers.
+ *
+ * Members have no shared store. Each one pushes its report to its peers, and all decisions are pure functions of the latest reports
+ * (decisions/group-view.ts). Sidecars and `vedette status` read the same reports.
+ *
+ * A report is a complete snapshot and never a delta, so a reader needs only the latest one. It says what its member believed when it was
+ * built, and may be older than an election. Only decisions/shard-view.ts therefore interprets the roles in it. All names in a report are
+ * those of members.
+ *
+ * A {@link Report} has the member's identity, its member list, the {@link Group}, its conditions, and one {@link ServerReport} for each
+ * server. That in turn has the {@link ServerView}, which is what the server says about itself, and the member's observations, such as
+ * stalls and fitness.
+ *
+ * Different releases read each other's reports, so field names cannot change, and new fields are optional. An absent `flag` means false.
+ * Any other absent field either does not apply, is not known yet, or comes from a release that lacks it. peers/version-6.ts converts
+ * reports for members of 0.6.0.
  */
 import * as v from 'valibot';
-import { quarantinedCallShape } from '../../instance/administration/protocol.js';
-import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/wait.js';
+import { quarantinedCallShape } from '../../instance/administration/member-protocol.js';
+import { VOTER_STATES, WAIT_REASONS } from '../../failover/durable/wait-reason.js';
 import { OVERLOAD_CAUSES, type OverloadReport } from './overload.js';
 import { STALL_OUTCOMES, type StallReport } from './stall.js';
-import { count, hex, type Shape, type Shaped } from '../../base/platform/json-shapes.js';
-import { groupIdentityShape, signShape } from './dataset.js';
+import { count, hex, type Shape, type Shaped } from '../../base/platform/json-schemas.js';
+import { groupIdentityShape, dataEvidenceShape } from './dataset.js';
 import {
   isSameShard,
   layoutShape,
@@ -20,7 +34,7 @@ import {
 } from './layout.js';
 import { memberName } from './member-list.js';
 import { machineMemoryShape } from './memory-budget.js';
-import { noteShape, wordsOf, type Note } from './note-kinds.js';
+import { conditionShape, conditionText, type MemberCondition } from './conditions.js';
 
 export type { Layout, Shard } from './layout.js';
 
@@ -45,7 +59,7 @@ export const groupShape = v.object({
   }),
   layout: v.nullable(layoutShape),
   /** The evidence of existing data despite which the group was founded empty (decisions/empty-start.ts). */
-  signs: v.optional(v.array(signShape)),
+  signs: v.optional(v.array(dataEvidenceShape)),
 });
 export type Group = Shaped<typeof groupShape>;
 export type GroupSize = Group['size'];
@@ -136,14 +150,14 @@ const sentinelViewShape = v.object({
 export type SentinelView = Shaped<typeof sentinelViewShape>;
 
 /** A *blocker*: why a member or a server cannot do its job, with the operator's next step. Reports carry it in the field `trouble`. */
-const troubleShape = v.object({
+const blockerShape = v.object({
   title: v.string(),
   text: v.string(),
   command: v.nullable(v.string()),
   /** The member fixes the problem by itself, provided that the other members work. */
   isRepairable: flag,
 });
-export type Trouble = Shaped<typeof troubleShape>;
+export type Blocker = Shaped<typeof blockerShape>;
 
 const appliedLedgerFields = {
   /** The digest of the ledger, when that is on disk and in force at the server. */
@@ -246,13 +260,13 @@ const overloadShape: Shape<OverloadReport> = v.object({
 });
 
 /** The health fields that both a member and each of its servers have. */
-const conditionFields = {
+const healthFields = {
   isReady: v.boolean(),
-  trouble: v.optional(troubleShape),
+  trouble: v.optional(blockerShape),
   hasFailingDisk: flag,
   hasDamagedFiles: flag,
   /** All that it waits for or objects to. */
-  typedNotes: v.optional(v.array(noteShape)),
+  typedNotes: v.optional(v.array(conditionShape)),
 };
 
 /** The report of one server. A witness has one without a view, because it votes and measures links like a server. */
@@ -264,7 +278,7 @@ export const serverReportShape = v.object({
   view: v.nullable(serverViewShape),
   /** Before the group is formed: whether the server has any data. Afterwards: whether it has its shard's data. */
   hasData: v.boolean(),
-  ...conditionFields,
+  ...healthFields,
   ...appliedLedgerFields,
   isFsyncOverdue: flag,
   /** From a master: the memory that its data need, rounded up. */
@@ -311,7 +325,7 @@ export const reportShape = v.object({
   /** The dataset's identity. Absent before the group is formed, and in protocol version 6. */
   identity: v.optional(groupIdentityShape),
   /** The evidence of existing data that this member finds. Reported until its group serves clients. */
-  signs: v.optional(v.array(signShape)),
+  signs: v.optional(v.array(dataEvidenceShape)),
   /** An operator has agreed to found the group without the data files in `signs`. */
   ignoresFiles: flag,
   /**
@@ -338,9 +352,9 @@ export const reportShape = v.object({
   passwordVerifiers: v.optional(v.array(hex)),
   /** `retired`: the member has a group, but does not participate in it, because it has left or is not admitted (decisions/admission.ts). */
   phase: v.picklist(['running', 'retired', 'stopping']),
-  ...conditionFields,
-  typedNotes: v.array(noteShape),
-  /** The member was asked to stop, and waits for its turn (decisions/stop-turn.ts). */
+  ...healthFields,
+  typedNotes: v.array(conditionShape),
+  /** The member was asked to stop, and waits for its turn (decisions/shutdown-order.ts). */
   isLeaving: flag,
   /** One for each shard on this machine with `--shards`, and otherwise exactly one. */
   servers: v.array(serverReportShape),
@@ -369,7 +383,7 @@ export function newestLayoutIn(reports: readonly Report[]): ShardedLayout | null
 }
 
 export function noteTextsOf({ typedNotes }: Report): string[] {
-  return typedNotes.map(wordsOf);
+  return typedNotes.map(conditionText);
 }
 
 export function hasData({ servers }: Report): boolean {
@@ -385,10 +399,10 @@ export function hasSlots({ view }: ServerReport): boolean {
   return (view?.node?.slots ?? 0) > 0;
 }
 
-export function noteOf({ text, command, isRepairable }: Trouble): Note {
+export function blockerCondition({ text, command, isRepairable }: Blocker): MemberCondition {
   return { kind: isRepairable === true ? 'repairable' : 'problem', text, command: command ?? undefined };
 }
 
-export function sentenceOf({ text, command }: Trouble): string {
+export function describeBlocker({ text, command }: Blocker): string {
   return command === null ? text : `${text} ${command}`;
 }

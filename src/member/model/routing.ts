@@ -3,7 +3,7 @@
  * proxies.
  */
 import * as v from 'valibot';
-import { count, hex } from '../../base/platform/json-shapes.js';
+import { count, hex } from '../../base/platform/json-schemas.js';
 import { memberName } from './member-list.js';
 import { stallShape, type Report, type ServerReport } from './report.js';
 

@@ -1,4 +1,4 @@
-/** The operator's settings of a member. They may change between starts, unlike the state in the data directory (folder.ts). */
+/** The operator's settings of a member. They may change between starts, unlike the state in the data directory (member-directory.ts). */
 import type { Credentials } from '../../client/credentials.js';
 import type { LogFormat, Logger, LogLevel } from '../../base/log/logger.js';
 import type { Network, Platform } from '../../base/platform/platform.js';
@@ -30,7 +30,7 @@ export interface AccessSettings {
   readonly proxy?: ProxySettings;
 }
 
-export interface FrontSettings extends AccessSettings {
+export interface SidecarSettings extends AccessSettings {
   /** An existing directory for the members' last addresses and the id of their dataset. */
   readonly directory?: string;
 }
@@ -41,7 +41,7 @@ export interface MemberSettings extends AccessSettings {
    */
   list: MemberList;
   /** Reads the current list of `--members-file`. It is always a cluster's list, and includes this member. */
-  readonly presentList?: () => MemberList;
+  readonly currentList?: () => MemberList;
   readonly self: MemberName;
   /** Only in the settings of one shard's server, whose directory replaces the member's (supervision/shard-server.ts). */
   readonly shard?: ShardId;
@@ -65,7 +65,7 @@ export interface MemberSettings extends AccessSettings {
   readonly downAfterMs: number;
   /** How long one command may run. If absent, a slow command gets no more time than any other unresponsiveness. */
   readonly busyTimeoutMs?: number;
-  /** Without `--down-after` a master whose whole machine is silent is replaced sooner (silence/). */
+  /** Without `--down-after` a master whose whole machine is silent is replaced sooner (liveness/). */
   readonly watchesMachines?: boolean;
   /** The member's share of its machine's or container's memory. */
   readonly totalMemoryBytes?: number;
@@ -74,12 +74,12 @@ export interface MemberSettings extends AccessSettings {
   /** The buffer limits of each server. If absent, the defaults of a standalone server apply. */
   bufferBytes?: MemoryBudget['bufferBytes'];
   /** The memory budget comes from `--maxmemory`, and is not derived from the machine. */
-  readonly isBudgetGiven?: boolean;
+  readonly hasMaxmemoryFlag?: boolean;
   /** The absolute paths of the server's TLS files. */
   readonly tlsFiles: {
     readonly certificate: string;
     readonly key: string;
-    readonly authority: string;
+    readonly caCertificate: string;
   } | null;
   readonly config: OperatorConfig;
   readonly logLevel: LogLevel;
@@ -92,7 +92,7 @@ export interface OperatorConfig {
   readonly path: string | null;
   /** The paths of the snapshot, of a single-file AOF, and of the AOF manifest, relative to the data directory. */
   readonly snapshotFile: string;
-  readonly oldLogFile: string;
+  readonly legacyAofFile: string;
   readonly manifestFile: string;
   /** The `maxmemory` in that file. */
   readonly memoryBudgetBytes?: number;
@@ -101,7 +101,7 @@ export interface OperatorConfig {
   readonly hasOutputLimits?: boolean;
 }
 
-export type PartKind = 'server' | 'sentinel';
+export type ComponentKind = 'server' | 'sentinel';
 
 export interface RunningProcess {
   kill(signal: 'SIGTERM' | 'SIGKILL'): void;
@@ -112,12 +112,12 @@ export interface Machine {
   readonly platform: Platform;
   /** Connects to the members, with TLS if the settings have it. */
   readonly network: Network;
-  logOf(part: 'member' | 'proxy', shardName?: string): Logger;
+  logOf(component: 'member' | 'proxy', shardName?: string): Logger;
   /** Starts a child process that exits with this one. `onExit` is called once, asynchronously, with a phrase such as `status 1`. */
   startProcess(
-    kind: PartKind,
+    kind: ComponentKind,
     configPath: string,
-    onExit: (how: string) => void,
+    onExit: (exitReason: string) => void,
     shard?: ShardId,
   ): RunningProcess;
 }

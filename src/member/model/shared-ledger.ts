@@ -1,7 +1,7 @@
 /** The users and settings of a group, as members and the operator's commands exchange them. */
 import * as v from 'valibot';
 import { changesShape, type Changes } from '../../instance/administration/changes.js';
-import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
 
 export interface PasswordRecord {
   readonly hash: string;

@@ -6,16 +6,16 @@
  */
 import * as v from 'valibot';
 import {
-  MOST_SLOW_COMMANDS,
+  MAX_SLOW_COMMANDS,
   slowCommandFields,
-  type SlowLogNews,
+  type SlowLogUpdate,
 } from '../../instance/administration/slow-log-feed.js';
-import { count, hex, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shape } from '../../base/platform/json-schemas.js';
 import { memberName, type MemberName } from './member-list.js';
 
 /** `member` is the `serverName`. */
 const entryShape = v.object({ member: memberName, runId: hex, ...slowCommandFields });
-type Entry = SlowLogNews['entries'][number] & { readonly member: string; readonly runId: string };
+type Entry = SlowLogUpdate['entries'][number] & { readonly member: string; readonly runId: string };
 
 interface SlowLog {
   readonly generation: number;
@@ -38,7 +38,7 @@ export function joinedSlowLogs(logs: readonly SlowLog[]): SlowLog {
   const all = logs.flatMap((log) => (log.generation === generation ? log.entries : []));
   const entries = [...new Map(all.map((entry) => [`${entry.runId} ${entry.id}`, entry])).values()]
     .sort((a, b) => b.atSeconds - a.atSeconds || b.id - a.id)
-    .slice(0, MOST_SLOW_COMMANDS);
+    .slice(0, MAX_SLOW_COMMANDS);
   return { generation, entries };
 }
 
@@ -56,12 +56,12 @@ export class GroupSlowLog {
   ) {}
 
   /** Adds the entries of a local server. The same update may be passed more than once. */
-  takeOwn(news: SlowLogNews | null, server: string = this.self): void {
-    if (news === null) return;
-    const { runId, resets } = news;
+  addLocal(update: SlowLogUpdate | null, server: string = this.self): void {
+    if (update === null) return;
+    const { runId, resets } = update;
     const last = this.servers.get(server);
     const known = runId === last?.runId ? last : { resets: 0, lastId: -1 };
-    const entries = news.entries
+    const entries = update.entries
       .filter(({ id }) => id > known.lastId)
       .map((entry) => ({ member: server, runId, ...entry }));
     const isReset = resets > known.resets;
@@ -76,7 +76,7 @@ export class GroupSlowLog {
     return this.cursors.get(member) ?? '';
   }
 
-  takeShared(member: MemberName, shared: SharedSlowLog): void {
+  mergeShared(member: MemberName, shared: SharedSlowLog): void {
     this.cursors.set(member, shared.cursor);
     // The local copy of a duplicate entry wins, because it has the serial number.
     this.log = joinedSlowLogs([shared, this.log]);

@@ -2,46 +2,46 @@
  * The internal ACL users with which the members' components log in. Their passwords derive from the group's secret, which a member gets
  * when it joins. So the client password can change without affecting any link between members.
  */
-import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
 import type { Credentials } from '../../client/credentials.js';
 import type { Hashing } from '../../base/platform/platform.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
-import { FAILOVER_CHANNEL } from '../../base/resp/observers.js';
+import { FAILOVER_CHANNEL } from '../../base/resp/well-known-names.js';
 import type { Keyring } from './keyring.js';
-import type { PartKind } from './settings.js';
+import type { ComponentKind } from './settings.js';
 
-export type User = 'replica' | 'sentinel' | 'proxy' | 'member' | 'observer';
+export type InternalUser = 'replica' | 'sentinel' | 'proxy' | 'member' | 'observer';
 
-const MOST_DIGESTS = 100;
-const HELLO = '&__sentinel__:hello';
+const MAX_CACHED_DIGESTS = 100;
+const HELLO_CHANNEL_RULE = '&__sentinel__:hello';
 /** The dashboard sends the same commands as `vedette status`. It may queue a trial write in a transaction, which it discards. */
-const OBSERVING =
+const STATUS_PERMISSIONS =
   '+ping +info +config|get +config|ckfailover +client|setname +client|list +acl|list +acl|dryrun +multi +discard +set ~vedette:trial:*';
 /** The dashboard also shows the load, and searches for the largest keys. */
-const MEASURING = '+slowlog|get +slowlog|len +select +readonly +scan +type +memory|usage %R~*';
+const LOAD_PERMISSIONS = '+slowlog|get +slowlog|len +select +readonly +scan +type +memory|usage %R~*';
 /** The replication connection of `--backup` logs in as the observer too. In a cluster it also reads the keys of moving slots. */
-const FOLLOWING = '+role +psync +replconf';
-const READING_SLOTS = '+exec +asking +cluster|getkeysinslot +dump +pexpiretime';
+const BACKUP_PERMISSIONS = '+role +psync +replconf';
+const SLOT_READ_PERMISSIONS = '+exec +asking +cluster|getkeysinslot +dump +pexpiretime';
 
-const RIGHTS: Readonly<Record<PartKind | 'node', Partial<Record<User, string>>>> = {
+const PERMISSIONS: Readonly<Record<ComponentKind | 'node', Partial<Record<InternalUser, string>>>> = {
   server: {
-    observer: `${OBSERVING} ${MEASURING} ${FOLLOWING}`,
+    observer: `${STATUS_PERMISSIONS} ${LOAD_PERMISSIONS} ${BACKUP_PERMISSIONS}`,
     replica: '+ping +psync +replconf +member',
     // Nothing logs in with it, but `status` of version 6 reports a replica that lacks a user of its master.
-    sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO}`,
+    sentinel: `+ping +info +publish +subscribe +multi +exec +slaveof +failover +client|setname +client|kill +config|rewrite +script|kill ${HELLO_CHANNEL_RULE}`,
     proxy: '+ping +role +info +script|load +client|unblock +client|list',
     member:
       '+info +config|set +acl|setuser +replicaof +failover +script|kill +function|kill +member +dbsize +role',
   },
   node: {
-    observer: `${OBSERVING} ${MEASURING} ${FOLLOWING} ${READING_SLOTS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
+    observer: `${STATUS_PERMISSIONS} ${LOAD_PERMISSIONS} ${BACKUP_PERMISSIONS} ${SLOT_READ_PERMISSIONS} +cluster|info +cluster|nodes +cluster|history +subscribe &${FAILOVER_CHANNEL}`,
     replica:
       '+ping +psync +replconf +member +role +cluster +client|info +client|kill +client|setname +@write ~*',
     proxy: '+ping +role +info +script|load +client|unblock +client|list +cluster|nodes',
     member: '+info +config|set +acl|setuser +cluster +script|kill +function|kill +member +dbsize +role',
   },
   sentinel: {
-    sentinel: `+ping +info +publish +client|setname +sentinel ${HELLO}`,
+    sentinel: `+ping +info +publish +client|setname +sentinel ${HELLO_CHANNEL_RULE}`,
     proxy:
       '+ping +subscribe +sentinel|master +sentinel|get-master-addr-by-name +sentinel|sentinels +sentinel|myid &*',
   },
@@ -56,7 +56,7 @@ export interface ProxyLogins {
   renewedLogin(login: readonly string[]): readonly string[];
 }
 
-export class Users implements ProxyLogins {
+export class InternalUsers implements ProxyLogins {
   /** Caches digests and commands, because each reconciliation needs the same few. */
   private readonly digests = new Map<string, string>();
   private readonly commands = new Map<string, { readonly basis: string; readonly commands: string[][] }>();
@@ -79,7 +79,7 @@ export class Users implements ProxyLogins {
     return this.secrets.map((secret) => this.derive('bus', secret)).join();
   }
 
-  notePasswords(clientHashes: readonly string[]): void {
+  recordPasswords(clientHashes: readonly string[]): void {
     for (const hash of clientHashes) this.knownHashes.add(hash);
   }
 
@@ -96,10 +96,10 @@ export class Users implements ProxyLogins {
   }
 
   /** The credentials of an internal user. `password` is a getter, so it follows rotations of the secret. */
-  loginOf(user: User): UserLogin {
+  loginOf(user: InternalUser): UserLogin {
     const derive = (): string => this.derive(user);
     return {
-      username: `${OWN_USER_PREFIX}${user}`,
+      username: `${INTERNAL_USER_PREFIX}${user}`,
       get password() {
         return derive();
       },
@@ -107,42 +107,45 @@ export class Users implements ProxyLogins {
   }
 
   /** Checks a password by its digest, which is safe against timing attacks. */
-  accepts(purpose: User | 'peer', password: string): boolean {
+  accepts(purpose: InternalUser | 'peer', password: string): boolean {
     return this.acceptedHashes(purpose).includes(this.hash.sha256Hex(password));
   }
 
   /** The lines of a configuration file that define the users. */
-  lines(part: PartKind | 'node', clientHashes: readonly string[]): string[] {
-    const names = usersOf(part).map((user) => this.loginOf(user).username);
+  lines(component: ComponentKind | 'node', clientHashes: readonly string[]): string[] {
+    const names = usersOf(component).map((user) => this.loginOf(user).username);
     // `resetchannels` comes first, because with `acl-pubsub-default allchannels` a new user has all channels, and a rule for one channel
     // would be an error.
-    const own = usersOf(part).map(
+    const internalLines = usersOf(component).map(
       (user, index) =>
-        `user ${names[index]} on ${this.passwordRules(user).join(' ')} resetchannels ${RIGHTS[part][user]}`,
+        `user ${names[index]} on ${this.passwordRules(user).join(' ')} resetchannels ${PERMISSIONS[component][user]}`,
     );
     return [
       `user default on ${this.defaultRules(clientHashes).join(' ')} ~* &* +@all`,
-      ...own,
+      ...internalLines,
       `maxclients-exempt-users "${names.join(' ')}"`,
     ];
   }
 
   /** The commands that give the users of a running component exactly the current passwords. */
-  passwordCommands(part: PartKind | 'node', clientHashes: readonly string[]): readonly (readonly string[])[] {
+  passwordCommands(
+    component: ComponentKind | 'node',
+    clientHashes: readonly string[],
+  ): readonly (readonly string[])[] {
     const { secret, other } = this.keyring();
     const basis = `${secret} ${other} ${clientHashes.join()}`;
-    const known = this.commands.get(part);
+    const known = this.commands.get(component);
     if (known?.basis === basis) return known.commands;
     const commands = [
       ['ACL', 'SETUSER', 'default', ...this.defaultRules(clientHashes)],
-      ...usersOf(part).map((user) => [
+      ...usersOf(component).map((user) => [
         'ACL',
         'SETUSER',
         this.loginOf(user).username,
         ...this.passwordRules(user),
       ]),
     ];
-    this.commands.set(part, { basis, commands });
+    this.commands.set(component, { basis, commands });
     return commands;
   }
 
@@ -168,15 +171,15 @@ export class Users implements ProxyLogins {
   }
 
   private digestOf(text: string): string {
-    if (this.digests.size > MOST_DIGESTS) this.digests.clear();
+    if (this.digests.size > MAX_CACHED_DIGESTS) this.digests.clear();
     const digest = this.digests.get(text) ?? this.hash.sha256Hex(text);
     this.digests.set(text, digest);
     return digest;
   }
 }
 
-function usersOf(part: PartKind | 'node'): User[] {
-  return Object.keys(RIGHTS[part]) as User[];
+function usersOf(component: ComponentKind | 'node'): InternalUser[] {
+  return Object.keys(PERMISSIONS[component]) as InternalUser[];
 }
 
 export function passwordHash(hash: Hashing, password: string): string {

@@ -1,6 +1,6 @@
 /** The heartbeat of this member's machine. It comes from the member's process, so no work of the server delays it. */
 import type { Connection, Timer, Timers } from '../../base/platform/platform.js';
-import { MACHINE_HEARTBEAT_MS } from '../times.js';
+import { MACHINE_HEARTBEAT_MS } from '../timeouts.js';
 import { MACHINE_HEARTBEAT } from './protocol.js';
 
 const BEAT = Buffer.from(`+${MACHINE_HEARTBEAT}\r\n`);

@@ -1,13 +1,13 @@
 /** Serves the streams of members and proxies, and admin commands (protocol.ts). A witness also votes here, and proxies open tunnels. */
 import { ReplyError } from '../../client/reply.js';
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import type { Connection, ConnectionHandler, Timer, Timers } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, withoutLineBreaks } from '../../base/resp/ascii.js';
 import { ReplyReader, type WireReply } from '../../base/resp/reply-reader.js';
 import type { Relay } from '../detours/relay.js';
 import { beginsTunnel } from '../detours/tunnel.js';
 import type { Report } from '../model/report.js';
-import { PEER_IDLE_TIMEOUT_MS } from '../times.js';
+import { PEER_IDLE_TIMEOUT_MS } from '../timeouts.js';
 import {
   COMMAND,
   formatPong,
@@ -15,16 +15,16 @@ import {
   requestShape,
   offsetIn,
   withOffset,
-  type PeerAnswer,
+  type PeerResponse,
   type PeerRequest,
   type Pong,
-  type SentAnswer,
+  type WireResponse,
   type Topic,
 } from './protocol.js';
 import { MachineHeartbeat } from './machine-heartbeat.js';
 import { toVersion6, VERSION_6_ANSWER_FIELDS } from './version-6.js';
 
-const LONGEST_REQUEST_BYTES = 16 * 1024;
+const MAX_REQUEST_BYTES = 16 * 1024;
 /**
  * A peer may send a few commands while a large update is still on its way to it. A peer that sends more than this is not reading its
  * replies.
@@ -32,7 +32,7 @@ const LONGEST_REQUEST_BYTES = 16 * 1024;
 const MAX_CROSSING_COMMANDS = 4;
 
 /** The connection of a server that requests a witness's vote. */
-export interface Caller {
+export interface VoteRequester {
   readonly isGone: boolean;
   /** Sends one line of RESP, given without its CRLF. */
   reply(line: string): void;
@@ -41,30 +41,30 @@ export interface Caller {
 /** An authorized request that stays active until the next request on its stream. */
 export interface Subscription {
   /** The response that the request would get now. Its credentials are checked again. */
-  current(): PeerAnswer | ReplyError;
+  current(): PeerResponse | ReplyError;
   onPing(): Pong;
 }
 
 export type RequestHandler = (
   request: PeerRequest,
-  reply: (answer: PeerAnswer | ReplyError, subscription?: Subscription) => void,
+  reply: (response: PeerResponse | ReplyError, subscription?: Subscription) => void,
 ) => void;
 
 /** The witness that handles the vote requests of servers that log in at this port. */
 interface Witness {
   accepts(login: readonly string[]): boolean;
-  ask(words: readonly string[], caller: Caller): void;
+  handleRequest(args: readonly string[], caller: VoteRequester): void;
 }
 
 export class PeerPort {
-  private readonly visitors = new Set<Visitor>();
+  private readonly peerConnections = new Set<PeerConnection>();
   private readonly heartbeat: MachineHeartbeat;
   private sweep: Timer | null = null;
 
   constructor(
     private readonly timers: Timers,
     private readonly handler: RequestHandler,
-    private readonly mostConnections: number,
+    private readonly maxConnections: number,
     private readonly witness: () => Witness | null,
     private readonly relay: Relay | null = null,
   ) {
@@ -72,43 +72,49 @@ export class PeerPort {
   }
 
   accept(connection: Connection): void {
-    const { visitors } = this;
-    const visitor = new Visitor(connection, this.handler, this.witness, this.heartbeat, this.relay, () =>
-      visitors.delete(visitor),
+    const { peerConnections } = this;
+    const peerConnection = new PeerConnection(
+      connection,
+      this.handler,
+      this.witness,
+      this.heartbeat,
+      this.relay,
+      () => peerConnections.delete(peerConnection),
     );
-    connection.handler = visitor;
-    visitors.add(visitor);
+    connection.handler = peerConnection;
+    peerConnections.add(peerConnection);
     this.sweep ??= this.timers.every(PEER_IDLE_TIMEOUT_MS, () => {
-      for (const each of visitors) each.closeIfIdle();
+      for (const each of peerConnections) each.closeIfIdle();
     });
-    if (visitors.size <= this.mostConnections) return;
+    if (peerConnections.size <= this.maxConnections) return;
     // At the limit, close the oldest unauthenticated connection, or else that of the oldest proxy, which can subscribe at another member.
-    const all = [...visitors];
+    const all = [...peerConnections];
     (
-      all.find((other) => other !== visitor && !other.hasLoggedIn) ??
+      all.find((other) => other !== peerConnection && !other.hasLoggedIn) ??
       all.find(({ topic, isTunnel }) => topic === 'routing' || isTunnel) ??
       all[0]
     ).onEnd();
   }
 
   push(topic: Topic): void {
-    for (const visitor of this.visitors) if (visitor.topic === topic) visitor.push();
+    for (const peerConnection of this.peerConnections)
+      if (peerConnection.topic === topic) peerConnection.push();
   }
 
   close(): void {
     this.sweep?.cancel();
-    for (const visitor of this.visitors) visitor.onEnd();
+    for (const peerConnection of this.peerConnections) peerConnection.onEnd();
   }
 }
 
 /** One connection to the peer port. Its peer has one command in flight at a time. */
-class Visitor implements ConnectionHandler {
+class PeerConnection implements ConnectionHandler {
   hasLoggedIn = false;
   isGone = false;
   isTunnel = false;
   topic: Topic | undefined;
   private readonly reader = new ReplyReader();
-  private unansweredBytes = 0;
+  private pendingRequestBytes = 0;
   private commandsWhileBackedUp = 0;
   private subscription: Subscription | undefined;
   private flow: 'open' | 'unacknowledged' | 'behind' = 'open';
@@ -132,22 +138,22 @@ class Visitor implements ConnectionHandler {
   onDrain(): void {}
 
   onData(chunk: Buffer): void {
-    const isFirst = !this.hasLoggedIn && this.unansweredBytes === 0;
+    const isFirst = !this.hasLoggedIn && this.pendingRequestBytes === 0;
     if (isFirst && this.relay !== null && beginsTunnel(chunk)) return this.becomeTunnel(this.relay, chunk);
-    this.unansweredBytes += chunk.length;
+    this.pendingRequestBytes += chunk.length;
     const isNotReading =
       this.connection.bufferedBytes > 0 && ++this.commandsWhileBackedUp > MAX_CROSSING_COMMANDS;
     if (this.connection.bufferedBytes === 0) this.commandsWhileBackedUp = 0;
-    if (this.unansweredBytes > LONGEST_REQUEST_BYTES || isNotReading) return this.onEnd();
+    if (this.pendingRequestBytes > MAX_REQUEST_BYTES || isNotReading) return this.onEnd();
     this.reader.feed(chunk);
     let command = this.reader.next();
-    while (command !== null && this.takesFromServer(wordsOf(command))) command = this.reader.next();
+    while (command !== null && this.handleWitnessCommand(argsOf(command))) command = this.reader.next();
     if (command === null && this.reader.problem === null) return;
-    const words = command === null || this.reader.next() !== null ? [] : wordsOf(command);
-    if (words[0] === PING && this.subscription !== undefined) return this.pong(this.subscription);
-    const request = requestOf(words);
+    const args = command === null || this.reader.next() !== null ? [] : argsOf(command);
+    if (args[0] === PING && this.subscription !== undefined) return this.pong(this.subscription);
+    const request = requestOf(args);
     if (request === null) this.refuse(new ReplyError('ERR This port is for the members of `vedette serve`.'));
-    else this.handler(request, (answer, subscription) => this.answer(request, answer, subscription));
+    else this.handler(request, (response, subscription) => this.respond(request, response, subscription));
   }
 
   onEnd(): void {
@@ -173,11 +179,11 @@ class Visitor implements ConnectionHandler {
 
   push(): void {
     if (this.flow !== 'open') this.flow = 'behind';
-    const answer = this.flow === 'open' ? this.subscription?.current() : undefined;
-    if (answer instanceof ReplyError) return this.refuse(answer, '*1\r\n');
-    if (answer === undefined || withoutReport(answer) === this.sent?.rest) return;
+    const response = this.flow === 'open' ? this.subscription?.current() : undefined;
+    if (response instanceof ReplyError) return this.refuse(response, '*1\r\n');
+    if (response === undefined || withoutReport(response) === this.sent?.rest) return;
     this.flow = 'unacknowledged';
-    this.write(`*1\r\n${this.encode(answer, true)}`);
+    this.write(`*1\r\n${this.encode(response, true)}`);
   }
 
   private becomeTunnel(relay: Relay, firstChunk: Buffer): void {
@@ -189,27 +195,31 @@ class Visitor implements ConnectionHandler {
     connection.handler.onData(firstChunk);
   }
 
-  private takesFromServer(words: readonly string[]): boolean {
+  private handleWitnessCommand(args: readonly string[]): boolean {
     if (this.voter !== null) {
-      this.voter.ask(words, this);
+      this.voter.handleRequest(args, this);
       return true;
     }
-    const witness = words[0] === 'AUTH' ? this.witness() : null;
-    if (witness?.accepts(words) !== true) return false;
+    const witness = args[0] === 'AUTH' ? this.witness() : null;
+    if (witness?.accepts(args) !== true) return false;
     this.voter = witness;
     this.write('+OK\r\n');
     return true;
   }
 
-  private answer(request: PeerRequest, answer: PeerAnswer | ReplyError, subscription?: Subscription): void {
-    if (answer instanceof ReplyError) return this.refuse(answer);
+  private respond(
+    request: PeerRequest,
+    response: PeerResponse | ReplyError,
+    subscription?: Subscription,
+  ): void {
+    if (response instanceof ReplyError) return this.refuse(response);
     if (this.isGone) return;
     this.hasLoggedIn = true;
     this.topic = request.subscribes;
     this.subscription = subscription;
     this.flow = 'open';
     this.isVersion6 = request.protocol === undefined;
-    this.write(this.encode(answer, request.hasReport === true));
+    this.write(this.encode(response, request.hasReport === true));
     if (request.wantsPulse === true) this.heartbeat.add(this.connection);
     else this.heartbeat.remove(this.connection);
   }
@@ -230,16 +240,16 @@ class Visitor implements ConnectionHandler {
     this.connection.end();
   }
 
-  private encode(answer: PeerAnswer, hasReport: boolean): string {
+  private encode(response: PeerResponse, hasReport: boolean): string {
     const { sent } = this;
-    const { report } = answer;
+    const { report } = response;
     const reportText = report === sent?.report ? sent.reportText : JSON.stringify(withOffset(report, 0));
-    this.sent = { report, reportText, rest: withoutReport(answer) };
+    this.sent = { report, reportText, rest: withoutReport(response) };
     const isKnown = hasReport && reportText === sent?.reportText;
     const offset = isKnown ? (offsetIn(report) ?? 0) : null;
-    const message: SentAnswer = this.isVersion6
-      ? { ...VERSION_6_ANSWER_FIELDS, ...answer, report: offset ?? toVersion6(report) }
-      : { ...answer, report: offset ?? report };
+    const message: WireResponse = this.isVersion6
+      ? { ...VERSION_6_ANSWER_FIELDS, ...response, report: offset ?? toVersion6(report) }
+      : { ...response, report: offset ?? report };
     const body = bytesFromText(JSON.stringify(message));
     return `$${body.length}\r\n${body}\r\n`;
   }
@@ -248,12 +258,12 @@ class Visitor implements ConnectionHandler {
     if (this.isGone) return;
     this.connection.write(Buffer.from(text, 'latin1'));
     this.hasLoggedIn = true;
-    this.unansweredBytes = 0;
+    this.pendingRequestBytes = 0;
     this.isActive = true;
   }
 }
 
-function wordsOf(command: WireReply): string[] {
+function argsOf(command: WireReply): string[] {
   return command.type === 'array' ? command.items.map((item) => (item.type === 'bulk' ? item.text : '')) : [];
 }
 
@@ -262,6 +272,6 @@ function requestOf([name, body]: readonly string[]): PeerRequest | null {
 }
 
 /** Serializes a response for comparison. The report is left out, because its stamp represents it. */
-function withoutReport(answer: PeerAnswer): string {
-  return JSON.stringify({ ...answer, report: undefined });
+function withoutReport(response: PeerResponse): string {
+  return JSON.stringify({ ...response, report: undefined });
 }

@@ -2,10 +2,10 @@
 import { isError } from '../../base/platform/is-error.js';
 import type { Platform, Timer } from '../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
-import { ClientConnection, type AnswerCallback, type ClientPlatform } from '../../client/connection.js';
+import { ClientConnection, type ResponseCallback, type ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import type { Contact, ContactState } from '../model/contact.js';
+import type { Contact, ContactState } from '../model/peer-contact.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
 import {
@@ -15,10 +15,10 @@ import {
   PROXY_HEARTBEAT_MS,
   RECONNECT_MS,
   RETRY_MS,
-} from '../times.js';
+} from '../timeouts.js';
 import type { HeartbeatListener } from './machine-heartbeat.js';
 import {
-  answerIn,
+  parseResponse,
   commandOf,
   MACHINE_HEARTBEAT,
   offsetIn,
@@ -26,19 +26,19 @@ import {
   PING,
   UnsupportedVersionError,
   withOffset,
-  type PeerAnswer,
+  type PeerResponse,
   type PeerRequest,
   type Topic,
 } from './protocol.js';
 
 export interface PeersOwner {
   /** The local member's run id. A member also connects to its own name, to detect a clone, but needs no updates from itself. */
-  readonly ownRunId?: string;
+  readonly localRunId?: string;
   /** The topic to subscribe to. Default: `report`. */
   readonly topic?: Topic;
   request(receiver: MemberName): PeerRequest;
   /** Preprocesses each response from the expected member, and returns the response to keep. */
-  take?(answer: PeerAnswer): PeerAnswer;
+  handleResponse?(response: PeerResponse): PeerResponse;
   /** Called when the member's state changes, but not for a heartbeat or an unchanged response. */
   onChange(): void;
 }
@@ -49,7 +49,7 @@ type Command = 'request' | 'ping';
 
 export class PeerStream {
   contact: Contact = { kind: 'untried', round: 0 };
-  answeredAtMs: number | null = null;
+  lastResponseAtMs: number | null = null;
   roundTripMs = 0;
   /** The member's wall clock minus the local monotonic clock, so that a step of the local wall clock shows immediately. */
   clockBaseMs: number | null = null;
@@ -57,7 +57,7 @@ export class PeerStream {
   /** False before the first answer on a connection. */
   private isStreaming = false;
   private stamp = '';
-  private visitStamp = '';
+  private incomingStamp = '';
   private sentRequest = '';
   private sentRound = 0;
   private inFlight: Command | null = null;
@@ -88,7 +88,7 @@ export class PeerStream {
   /** Called every `HEARTBEAT_MS`. */
   heartbeat(isUrgent: boolean): void {
     if (this.inFlight !== null || this.report === undefined) return;
-    const isSlow = !isUrgent && (this.owner.topic === 'routing' || this.isOwn);
+    const isSlow = !isUrgent && (this.owner.topic === 'routing' || this.isSelf);
     if (isSlow && ++this.skippedHeartbeats < PROXY_HEARTBEAT_MS / HEARTBEAT_MS) return;
     this.send('ping');
   }
@@ -102,10 +102,10 @@ export class PeerStream {
    * Called when the member has sent a request to the local one. Requests a new report if the member may have restarted, or has no stream on
    * which to push a change.
    */
-  onVisit(stamp: string): void {
+  onIncomingRequest(stamp: string): void {
     const isKnown = this.isStreaming ? stamp.startsWith(this.runId) : stamp === this.stamp;
-    if (!isKnown && stamp !== this.visitStamp) this.send('request');
-    this.visitStamp = stamp;
+    if (!isKnown && stamp !== this.incomingStamp) this.send('request');
+    this.incomingStamp = stamp;
   }
 
   /** Subscribes to the member's machine heartbeat, and returns the function that unsubscribes. */
@@ -130,11 +130,11 @@ export class PeerStream {
     this.skippedHeartbeats = 0;
     const round = this.round();
     const sentAtMs = this.platform.clock.monotonicMs();
-    const onReply: AnswerCallback = (error, reply) => {
+    const onReply: ResponseCallback = (error, reply) => {
       if (error !== null) return;
       this.roundTripMs = this.platform.clock.monotonicMs() - sentAtMs;
-      if (command === 'ping') this.takePong(reply);
-      else this.take(answerIn(reply, this.report), round);
+      if (command === 'ping') this.handlePong(reply);
+      else this.handleResponse(parseResponse(reply, this.report), round);
       this.inFlight = null;
       if (this.connection === null) return;
       if (command === 'request' && this.hasNewRequest) this.next = 'request';
@@ -151,14 +151,14 @@ export class PeerStream {
     for (const listener of this.listeners) listener.close();
   }
 
-  private get isOwn(): boolean {
-    return this.runId === this.owner.ownRunId;
+  private get isSelf(): boolean {
+    return this.runId === this.owner.localRunId;
   }
 
   private get request(): PeerRequest {
     const { owner } = this;
     return {
-      subscribes: this.isOwn ? 'nothing' : (owner.topic ?? 'report'),
+      subscribes: this.isSelf ? 'nothing' : (owner.topic ?? 'report'),
       wantsPulse: (this.isStreaming && this.listeners.size > 0) || undefined,
       ...owner.request(this.name),
     };
@@ -184,7 +184,7 @@ export class PeerStream {
       address: addressOf(this.name, 'peers'),
       connectTimeoutMs: PEER_TIMEOUT_MS,
       callTimeoutMs: PEER_TIMEOUT_MS,
-      takesPush: (reply) => this.takesPush(reply),
+      handlePush: (reply) => this.handlesPush(reply),
     });
     connection.once('close', (error) => this.onClose(error));
     return connection;
@@ -203,29 +203,30 @@ export class PeerStream {
     if (!isTimeout) for (const listener of this.listeners) listener.close();
     // Reconnects immediately, because only a new connection shows whether the member is gone, or just the old connection.
     if (wasEstablished && !isTimeout) this.send('request');
-    else this.take(error ?? new ClientError('CLOSED', 'It has closed the connection'), this.sentRound);
+    else
+      this.handleResponse(error ?? new ClientError('CLOSED', 'It has closed the connection'), this.sentRound);
   }
 
-  private takesPush(reply: Reply): boolean {
+  private handlesPush(reply: Reply): boolean {
     if (reply === MACHINE_HEARTBEAT) {
       for (const listener of this.listeners) listener.onHeartbeat();
       return true;
     }
     if (!this.isStreaming || !Array.isArray(reply)) return false;
-    this.take(answerIn(reply[0], this.report), this.contact.round);
+    this.handleResponse(parseResponse(reply[0], this.report), this.contact.round);
     // Either a request or a PING acknowledges the pushed update.
     if (this.connection !== null) this.send(this.hasNewRequest ? 'request' : 'ping');
     return true;
   }
 
-  private takePong(reply: Reply): void {
+  private handlePong(reply: Reply): void {
     const { contact, platform } = this;
     const pong = parsePong(reply);
     if (pong === null || contact.kind !== 'answered') return this.connection?.close();
-    this.answeredAtMs = platform.clock.monotonicMs();
+    this.lastResponseAtMs = platform.clock.monotonicMs();
     const isFirst = this.clockBaseMs === null;
     if (isFirst || this.roundTripMs < CLOCK_SAMPLE_LIMIT_MS)
-      this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.answeredAtMs;
+      this.clockBaseMs = pong.nowMs + this.roundTripMs / 2 - this.lastResponseAtMs;
     if (isFirst && this.owner.topic === undefined) this.owner.onChange();
     const { offset, generation } = pong;
     const hasMoved = offset !== null && offset !== offsetIn(contact.report);
@@ -237,13 +238,13 @@ export class PeerStream {
       };
   }
 
-  private take(answer: PeerAnswer | Error, round: number): void {
+  private handleResponse(response: PeerResponse | Error, round: number): void {
     const { contact: former, stamp } = this;
-    const contact = (this.contact = { round, ...this.outcomeOf(answer) });
-    if (contact.kind === 'answered' && !isError(answer)) {
-      this.stamp = answer.stamp;
+    const contact = (this.contact = { round, ...this.outcomeOf(response) });
+    if (contact.kind === 'answered' && !isError(response)) {
+      this.stamp = response.stamp;
       this.isStreaming = true;
-      this.answeredAtMs = this.platform.clock.monotonicMs();
+      this.lastResponseAtMs = this.platform.clock.monotonicMs();
       if (this.clockBaseMs === null && this.owner.topic === undefined) this.next ??= 'ping';
     } else {
       // Disconnects, so that the next connection resolves the name again.
@@ -254,14 +255,20 @@ export class PeerStream {
     if (this.stamp !== stamp || !isSameContact(former, contact)) this.owner.onChange();
   }
 
-  private outcomeOf(answer: PeerAnswer | Error): ContactState {
-    if (!isError(answer)) {
-      const { report } = answer;
+  private outcomeOf(response: PeerResponse | Error): ContactState {
+    if (!isError(response)) {
+      const { report } = response;
       // The name may resolve to an outdated address, or be an alias of another listed machine.
       if (report.name !== this.name)
         return { kind: 'absent', reason: `it resolves to the member ${report.name}`, found: report };
-      const { report: kept, secret, keyring, grantsTurn, routing } = this.owner.take?.(answer) ?? answer;
-      const { rememberedGeneration } = answer;
+      const {
+        report: kept,
+        secret,
+        keyring,
+        grantsTurn,
+        routing,
+      } = this.owner.handleResponse?.(response) ?? response;
+      const { rememberedGeneration } = response;
       const former = this.contact;
       const generation =
         former.kind === 'answered' && former.report.runId === report.runId ? former.generation : undefined;
@@ -276,15 +283,18 @@ export class PeerStream {
         rememberedGeneration,
       };
     }
-    if (answer instanceof UnsupportedVersionError)
-      return { kind: 'old-release', reason: answer.message, runId: answer.runId };
-    const code = answer instanceof ReplyError ? answer.code : '';
+    if (response instanceof UnsupportedVersionError)
+      return { kind: 'old-release', reason: response.message, runId: response.runId };
+    const code = response instanceof ReplyError ? response.code : '';
     if (code === 'WRONGPASS') return { kind: 'wrong-password', reason: 'authentication failed' };
-    if (code === 'REMOVED') return { kind: 'removed', reason: answer.message.replace(/^\w+ /, '') };
+    if (code === 'REMOVED') return { kind: 'removed', reason: response.message.replace(/^\w+ /, '') };
     if (code === 'OLDRELEASE')
-      return { kind: 'old-release', reason: answer.message.replace(/^\w+ /, 'it answers that ') };
+      return { kind: 'old-release', reason: response.message.replace(/^\w+ /, 'it answers that ') };
     if (code === 'OTHERGROUP') return { kind: 'other-group', reason: 'it belongs to another group' };
-    return { kind: 'absent', reason: isSystemError(answer) ? systemErrorText(answer) : reasonOf(answer) };
+    return {
+      kind: 'absent',
+      reason: isSystemError(response) ? systemErrorText(response) : reasonOf(response),
+    };
   }
 }
 

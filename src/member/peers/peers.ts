@@ -1,8 +1,8 @@
 /** The streams from a set of members, and the latest state received on each. */
-import type { Contacts } from '../model/contact.js';
+import type { Contacts } from '../model/peer-contact.js';
 import type { MemberName } from '../model/member-list.js';
 import type { Report } from '../model/report.js';
-import { ROUND_MS } from '../times.js';
+import { PEER_ROUND_MS } from '../timeouts.js';
 import type { HeartbeatListener } from './machine-heartbeat.js';
 import { PeerStream, type PeersOwner, type PeersPlatform } from './peer-stream.js';
 import type { PeerRequest } from './protocol.js';
@@ -35,19 +35,19 @@ export class Peers {
   }
 
   /** The monotonic time of a member's last response; null unless it is reachable. */
-  answeredAtMs(name: MemberName): number | null {
-    return this.answering(name)?.answeredAtMs ?? null;
+  lastResponseAtMs(name: MemberName): number | null {
+    return this.responding(name)?.lastResponseAtMs ?? null;
   }
 
   /** The round trip of a member's last response; null unless it is reachable. */
   roundTripMs(name: MemberName): number | null {
-    return this.answering(name)?.roundTripMs ?? null;
+    return this.responding(name)?.roundTripMs ?? null;
   }
 
   /** A member's wall clock minus the local one, accurate to half a round trip; null if it is unknown. */
   clockOffsetMs(name: MemberName): number | null {
     const { clock } = this.platform;
-    const baseMs = this.answering(name)?.clockBaseMs ?? null;
+    const baseMs = this.responding(name)?.clockBaseMs ?? null;
     return baseMs === null ? null : baseMs + clock.monotonicMs() - clock.nowMs();
   }
 
@@ -99,7 +99,7 @@ export class Peers {
     const check = (): void => {
       if ([...this.streams.values()].every(({ contact }) => contact.round >= round)) finish();
     };
-    const timeout = this.platform.timers.after(ROUND_MS, finish);
+    const timeout = this.platform.timers.after(PEER_ROUND_MS, finish);
     this.roundChecks.add(check);
     check();
   }
@@ -109,11 +109,11 @@ export class Peers {
     return contact?.kind === 'old-release' && contact.runId !== undefined && stamp.startsWith(contact.runId);
   }
 
-  onVisit({ name, stamp }: NonNullable<PeerRequest['sender']>): void {
-    this.streams.get(name)?.onVisit(stamp);
+  onIncomingRequest({ name, stamp }: NonNullable<PeerRequest['sender']>): void {
+    this.streams.get(name)?.onIncomingRequest(stamp);
   }
 
-  private answering(name: MemberName): PeerStream | undefined {
+  private responding(name: MemberName): PeerStream | undefined {
     const stream = this.streams.get(name);
     return stream?.report && stream;
   }

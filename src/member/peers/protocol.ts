@@ -16,14 +16,14 @@ import {
   assignmentShape,
   positionShape,
   type Assignment,
-  type Position,
+  type LedgerPosition,
 } from '../../instance/administration/changes.js';
 import type { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
-import { count, hex, parseJson, type Shape } from '../../base/platform/json-shapes.js';
+import { count, hex, parseJson, type Shape } from '../../base/platform/json-schemas.js';
 import { PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-version.js';
-import { WAIT_LIMITS_MS, type ProxyWaits } from '../../proxy/waits.js';
+import { LATENCY_BUCKETS_MS, type ProxyLatencyTracker } from '../../proxy/latencies.js';
 import { bytesFromText, textFromBytes } from '../../base/resp/ascii.js';
 import { keyringShape, type Keyring } from '../model/keyring.js';
 import { memberName, type MemberName } from '../model/member-list.js';
@@ -41,7 +41,7 @@ export const MACHINE_HEARTBEAT = '';
 
 const TOPICS = ['report', 'routing', 'nothing'] as const;
 export type Topic = (typeof TOPICS)[number];
-const ORDERS = [
+const ADMIN_COMMANDS = [
   'accept-loss',
   'separate',
   'rotate-secret',
@@ -56,8 +56,10 @@ const ORDERS = [
   'start-empty',
   'adopt-sidecars',
 ] as const;
-export type Order = (typeof ORDERS)[number];
-export type AdminRequest = { readonly order: Order } & Required<Pick<PeerRequest, 'subject' | 'lostSlots'>>;
+export type AdminCommand = (typeof ADMIN_COMMANDS)[number];
+export type AdminRequest = { readonly order: AdminCommand } & Required<
+  Pick<PeerRequest, 'subject' | 'lostSlots'>
+>;
 
 /** The users of a member's `--config`, without their permissions (access/file-users.ts). */
 export interface FileLogins {
@@ -79,7 +81,7 @@ export interface PeerRequest extends PasswordLogin {
   readonly sender: { readonly name: MemberName; readonly stamp: string } | null;
   /** The `id` in the sender's report. The response has the highest generation of the sender's volume that the receiver has seen. */
   readonly senderId?: string;
-  readonly order: Order | null;
+  readonly order: AdminCommand | null;
   /**
    * The sender has the last report of this connection. If only the offset has changed, the response has that offset instead of the report.
    */
@@ -95,8 +97,8 @@ export interface PeerRequest extends PasswordLogin {
   readonly keyring?: Pick<Keyring, 'origin' | 'serial'> & { readonly stamp: string };
   readonly ledger?: string;
   /** The position of the sender's ledger, and the position up to which the sender has merged the receiver's (access/ledger-exchange.ts). */
-  readonly position?: Position;
-  readonly cursor?: Position;
+  readonly position?: LedgerPosition;
+  readonly cursor?: LedgerPosition;
   /** The sender has joined the group, but the other members have never listed it. */
   readonly isNew?: boolean;
   readonly wantsTurn?: boolean;
@@ -106,7 +108,7 @@ export interface PeerRequest extends PasswordLogin {
   readonly fileLogins?: string;
   readonly wantsWaits?: boolean;
   /** The latency histogram of a sidecar. The sidecar pushes it, because the members cannot query sidecars. */
-  readonly waits?: ProxyWaits;
+  readonly waits?: ProxyLatencyTracker;
   /** From a sidecar that refuses the receiver's group: the dataset that it has served. */
   readonly expectedDataset?: string;
   readonly subscribes?: Topic;
@@ -114,7 +116,7 @@ export interface PeerRequest extends PasswordLogin {
   readonly wantsPulse?: boolean;
 }
 
-export interface PeerAnswer {
+export interface PeerResponse {
   readonly report: Report;
   readonly stamp: string;
   readonly routing?: Routing;
@@ -124,23 +126,23 @@ export interface PeerAnswer {
   readonly keyring?: Keyring;
   readonly ledger?: SharedLedger;
   /** The requester's next cursor in the ledger; null if it does not get the ledger. */
-  readonly position?: Position | null;
+  readonly position?: LedgerPosition | null;
   readonly fileLogins?: FileLogins;
   readonly grantsTurn?: boolean;
   readonly rememberedGeneration?: number;
   readonly slowLog?: SharedSlowLog;
   /** The latency histograms of the member's proxy, and of each sidecar that reports to it. */
-  readonly waits?: readonly ProxyWaits[];
+  readonly waits?: readonly ProxyLatencyTracker[];
   /** The result of the admin command `list-changes`. */
   readonly changes?: readonly ListedChange[];
 }
 
 /** Gets the reason why an admin command is refused, or null and the command's results. */
-export type AdminCallback = (refusal: string | null, results?: Pick<PeerAnswer, 'changes'>) => void;
+export type AdminCallback = (refusal: string | null, results?: Pick<PeerResponse, 'changes'>) => void;
 
-const waitsShape: Shape<ProxyWaits> = v.object({
+const latenciesShape: Shape<ProxyLatencyTracker> = v.object({
   id: hex,
-  counts: v.pipe(v.array(count), v.length(WAIT_LIMITS_MS.length + 1)),
+  counts: v.pipe(v.array(count), v.length(LATENCY_BUCKETS_MS.length + 1)),
 });
 
 export const requestShape: Shape<PeerRequest> = v.object({
@@ -153,7 +155,7 @@ export const requestShape: Shape<PeerRequest> = v.object({
   wantsSecret: v.boolean(),
   sender: v.nullable(v.object({ name: memberName, stamp: v.string() })),
   senderId: v.optional(hex),
-  order: v.nullable(v.picklist(ORDERS)),
+  order: v.nullable(v.picklist(ADMIN_COMMANDS)),
   hasReport: v.optional(v.boolean()),
   subject: v.optional(v.string()),
   lostSlots: v.optional(slotRangesShape),
@@ -166,16 +168,18 @@ export const requestShape: Shape<PeerRequest> = v.object({
   slowLogCursor: v.optional(v.string()),
   fileLogins: v.optional(v.string()),
   wantsWaits: v.optional(v.boolean()),
-  waits: v.optional(waitsShape),
+  waits: v.optional(latenciesShape),
   expectedDataset: v.optional(hex),
   subscribes: v.optional(v.picklist(TOPICS)),
   wantsPulse: v.optional(v.boolean()),
 });
 
 /** A response in its wire format. */
-export type SentAnswer = Omit<PeerAnswer, 'report'> & { readonly report: Report | Version6Report | number };
+export type WireResponse = Omit<PeerResponse, 'report'> & {
+  readonly report: Report | Version6Report | number;
+};
 
-export const answerShape: Shape<SentAnswer> = v.object({
+export const responseShape: Shape<WireResponse> = v.object({
   report: v.union([count, reportShape, version6ReportShape]),
   stamp: v.string(),
   routing: v.optional(routingShape),
@@ -188,7 +192,7 @@ export const answerShape: Shape<SentAnswer> = v.object({
   grantsTurn: v.optional(v.boolean()),
   rememberedGeneration: v.optional(count),
   slowLog: v.optional(sharedSlowLogShape),
-  waits: v.optional(v.array(waitsShape)),
+  waits: v.optional(v.array(latenciesShape)),
   changes: v.optional(
     v.array(v.object({ subject: v.string(), value: v.string(), inFile: v.nullable(v.string()) })),
   ),
@@ -250,29 +254,29 @@ const versionShape = v.object({
 });
 
 /** @param known the last report received on this connection, if any */
-export function answerIn(reply: Reply | undefined, known?: Report): PeerAnswer | Error {
+export function parseResponse(reply: Reply | undefined, known?: Report): PeerResponse | Error {
   if (reply instanceof ReplyError) return reply;
   const text = typeof reply === 'string' ? textFromBytes(reply) : '';
-  const answer = parseJson(text, answerShape);
-  const report = answer && reportIn(answer.report, known);
+  const response = parseJson(text, responseShape);
+  const report = response && reportIn(response.report, known);
   const sender = report ?? parseJson(text, versionShape)?.report;
   const refusal = sender && versionRefusal(sender.protocol ?? impliedReportVersion(sender));
   if (sender && refusal) return new UnsupportedVersionError(refusal, sender.runId);
-  return answer && report
-    ? { ...answer, report }
+  return response && report
+    ? { ...response, report }
     : new ClientError('BAD_ANSWER', 'Its answer is not that of a member');
 }
 
-function reportIn(sent: SentAnswer['report'], known: Report | undefined): Report | undefined {
+function reportIn(sent: WireResponse['report'], known: Report | undefined): Report | undefined {
   if (typeof sent === 'number') return known && withOffset(known, sent);
   return 'protocol' in sent ? sent : fromVersion6(sent);
 }
 
-export function askMember(
+export function queryMember(
   connection: ClientConnection,
   request: PeerRequest,
   timeoutMs: number,
-  callback: (answer: PeerAnswer | Error) => void,
+  callback: (response: PeerResponse | Error) => void,
 ): void {
-  connection.ask(commandOf(request), (error, reply) => callback(error ?? answerIn(reply)), timeoutMs);
+  connection.ask(commandOf(request), (error, reply) => callback(error ?? parseResponse(reply)), timeoutMs);
 }

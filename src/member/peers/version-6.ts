@@ -8,11 +8,11 @@
  * Delete this file in 0.8.0, together with `passwordTokens`, `isRefusedRun`, `version6MemberIn` and the server's user `sentinel` (model/users.ts).
  */
 import * as v from 'valibot';
-import type { Shaped } from '../../base/platform/json-shapes.js';
+import type { Shaped } from '../../base/platform/json-schemas.js';
 import { impliedVersion } from '../../failover/protocol-version.js';
 import { shardIdFields } from '../model/layout.js';
 import { isSharded, memberOfServer, serverName, type MemberName } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import {
   noteTextsOf,
   reportShape,
@@ -23,29 +23,29 @@ import {
   type ServerView,
 } from '../model/report.js';
 
-const sentViewShape = v.object({ counts: v.boolean(), ...v.omit(serverViewShape, ['isInSync']).entries });
-const sentServerFields = {
-  server: v.nullable(sentViewShape),
+const wireViewShape = v.object({ counts: v.boolean(), ...v.omit(serverViewShape, ['isInSync']).entries });
+const wireServerFields = {
+  server: v.nullable(wireViewShape),
   ...v.omit(serverReportShape, ['name', 'shard', 'view', 'appliedLedger', 'isInDoubt']).entries,
 };
-const sentShardServerShape = v.object({
+const wireShardServerShape = v.object({
   shard: v.object(shardIdFields),
   ...v.pick(serverReportShape, ['appliedLedger', 'isInDoubt']).entries,
-  ...sentServerFields,
+  ...wireServerFields,
 });
 export const version6ReportShape = v.object({
-  ...sentServerFields,
+  ...wireServerFields,
   ...v.omit(reportShape, ['protocol']).entries,
-  servers: v.optional(v.array(sentShardServerShape)),
+  servers: v.optional(v.array(wireShardServerShape)),
 });
 
 export type Version6Report = Shaped<typeof version6ReportShape>;
-type SentView = Shaped<typeof sentViewShape>;
-type SentShardServer = Shaped<typeof sentShardServerShape>;
+type WireView = Shaped<typeof wireViewShape>;
+type WireShardServer = Shaped<typeof wireShardServerShape>;
 type Rename = (name: MemberName) => MemberName;
 
-const SERVER_KEYS = Object.keys(sentServerFields).filter((key) => key !== 'server');
-const SERVER_ONLY_KEYS = Object.keys(sentServerFields).filter((key) => !(key in reportShape.entries));
+const SERVER_KEYS = Object.keys(wireServerFields).filter((key) => key !== 'server');
+const SERVER_ONLY_KEYS = Object.keys(wireServerFields).filter((key) => !(key in reportShape.entries));
 
 /** Version 6 polls a member whose answer lacks this. */
 export const VERSION_6_ANSWER_FIELDS = { streams: true };
@@ -89,7 +89,7 @@ export function fromVersion6(sent: Version6Report): Report {
   return Object.assign(report as Report, { servers });
 }
 
-function encodeShardServer(server: ServerReport): SentShardServer[] {
+function encodeShardServer(server: ServerReport): WireShardServer[] {
   const { shard } = server;
   if (shard === undefined) return [];
   const {
@@ -101,7 +101,7 @@ function encodeShardServer(server: ServerReport): SentShardServer[] {
 }
 
 function decodeShardServer(
-  { server, ...rest }: SentShardServer,
+  { server, ...rest }: WireShardServer,
   { name, trouble }: Version6Report,
 ): ServerReport {
   return renamed(
@@ -122,11 +122,11 @@ function decodeOnlyServer(sent: Version6Report): ServerReport {
   return record as ServerReport;
 }
 
-function encodeView({ isInSync, ...rest }: ServerView): SentView {
+function encodeView({ isInSync, ...rest }: ServerView): WireView {
   return { counts: isInSync, ...rest };
 }
 
-function decodeView({ counts, ...rest }: SentView): ServerView {
+function decodeView({ counts, ...rest }: WireView): ServerView {
   return { isInSync: counts, ...rest };
 }
 
@@ -136,7 +136,7 @@ function renamed(server: ServerReport, rename: Rename): ServerReport {
   return Object.assign({}, server, {
     view: view && renamedView(view, rename),
     fitness: fitness && { ...fitness, links: withNames(fitness.links, rename) },
-    typedNotes: typedNotes?.map((note) => renamedNote(note, rename)),
+    typedNotes: typedNotes?.map((condition) => renamedCondition(condition, rename)),
   });
 }
 
@@ -150,9 +150,9 @@ function renamedView(view: ServerView, rename: Rename): ServerView {
   });
 }
 
-function renamedNote(note: Note, rename: Rename): Note {
-  const { loss } = note;
-  if (loss === undefined) return note;
+function renamedCondition(condition: MemberCondition, rename: Rename): MemberCondition {
+  const { loss } = condition;
+  if (loss === undefined) return condition;
   const [empty, newcomers, outdated, silent] = [
     loss.empty,
     loss.newcomers,
@@ -160,7 +160,7 @@ function renamedNote(note: Note, rename: Rename): Note {
     loss.silent,
   ].map((names) => names.map(rename));
   return {
-    ...note,
+    ...condition,
     loss: { ...loss, empty, newcomers, outdated, silent, best: loss.best && rename(loss.best) },
   };
 }

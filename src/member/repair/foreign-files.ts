@@ -8,17 +8,17 @@
 import { dirname, join } from 'node:path';
 import type { Platform } from '../../base/platform/platform.js';
 import { BY_MEMBER_FIELD } from '../../engine/persistence/snapshot/snapshot-frame.js';
-import { DATASET_DIRECTIVE } from '../../instance/administration/served-dataset.js';
+import { DATASET_DIRECTIVE } from '../../instance/administration/managed-dataset.js';
 import { PRIVATE_FILE_MODE } from '../../base/platform/storage.js';
 import { textIn, type ServerFiles } from '../directory/server-files.js';
 import type { MemberSettings } from '../model/settings.js';
-import { RETRY_MS } from '../times.js';
+import { RETRY_MS } from '../timeouts.js';
 
 const KNOWN_FILE = 'known-files.txt';
 /** This many leading bytes identify a snapshot, because it begins with its creation time and other metadata. */
 const HEAD_BYTES = 4096;
 
-interface Head {
+interface FileHead {
   readonly version: string | null;
   /** The file's first bytes. Undefined while they are being read, and empty for a while if the read has failed. */
   text?: string;
@@ -27,7 +27,7 @@ interface Head {
 export class ForeignFiles {
   /** The path of a data file that the server has not written; null if there is none. */
   found: string | null = null;
-  private readonly heads = new Map<string, Head>();
+  private readonly heads = new Map<string, FileHead>();
 
   constructor(
     private readonly platform: Platform,
@@ -43,7 +43,7 @@ export class ForeignFiles {
   allowsStart(memberId: string): boolean {
     const { disk, hash } = this.platform;
     const { directory, config } = this.settings;
-    const present = [config.snapshotFile, config.oldLogFile].flatMap((name) => {
+    const present = [config.snapshotFile, config.legacyAofFile].flatMap((name) => {
       const path = join(directory, name);
       const status = disk.statusSync(path);
       return status?.isFile === true ? { path, sizeBytes: status.sizeBytes, head: this.headOf(path) } : [];
@@ -75,7 +75,7 @@ export class ForeignFiles {
     const version = disk.versionSync(path);
     const known = this.heads.get(path);
     if (known?.version === version) return known.text;
-    const head: Head = { version };
+    const head: FileHead = { version };
     const finish = (text: string): void => {
       head.text = text;
       if (text === '') this.platform.timers.after(RETRY_MS, () => this.heads.delete(path));

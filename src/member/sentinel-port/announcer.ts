@@ -23,8 +23,8 @@ import {
 import { addressOf, type MemberName } from '../model/member-list.js';
 import type { Announcement, KnownReplica } from '../model/report.js';
 import { MASTER_NAME } from '../components/configuration.js';
-import { askLeads } from '../components/lead-proof.js';
-import { connectAs, type PortContext } from './context.js';
+import { checkLeadership } from '../components/leadership-check.js';
+import { connectAs, type SentinelPortContext } from './context.js';
 
 export class Announcer {
   /** The reply to SENTINEL MYID. */
@@ -45,7 +45,7 @@ export class Announcer {
 
   /** @param lines the lines of the saved `member/sentinel.conf` */
   constructor(
-    private readonly context: PortContext,
+    private readonly context: SentinelPortContext,
     groupView: GroupView,
     lines: readonly (readonly string[])[],
   ) {
@@ -53,7 +53,7 @@ export class Announcer {
     const { master, epoch, term } =
       savedAnnouncement(lines) ?? newestOf(first, announcementsIn(groupView.others));
     this.current = { master, epoch, term };
-    this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? groupView.own.id;
+    this.id = lines.find(([, option]) => option === 'myid')?.[2] ?? groupView.localMember.id;
     this.externalReplicas = savedExternalReplicas(lines);
     this.knownLines = lines
       .filter(([, option]) => option.startsWith('known-') && option !== EXTERNAL_REPLICA)
@@ -65,11 +65,11 @@ export class Announcer {
   }
 
   follow(groupView: GroupView): void {
-    const own = this.proven === null ? this.current : newestOf(this.proven, [this.current]);
+    const latest = this.proven === null ? this.current : newestOf(this.proven, [this.current]);
     this.proven = null;
     const others = announcementsIn(groupView.others);
     const { leader } = groupView.shards[0];
-    const next = nextAnnouncement(own, others, leader);
+    const next = nextAnnouncement(latest, others, leader);
     if (!isSameAnnouncement(next, this.current)) this.current = next;
     const known = [next, ...others];
     if (leader !== null && !isSameAnnouncement(announcementAbove(known, leader), next))
@@ -102,7 +102,7 @@ export class Announcer {
     connection.ask(['INFO', 'replication'], (_error, reply) => {
       term = parseTerm(infoFields(reply).get('durable_history_term'))?.number ?? 0;
     });
-    askLeads(connection, (leads) => {
+    checkLeadership(connection, (leads) => {
       connection.close();
       this.isProving = false;
       const proven = announcementAbove(known, { name: master, term });
@@ -114,7 +114,7 @@ export class Announcer {
 
   private write(callbacks: readonly ((isSaved: boolean) => void)[]): void {
     const { current, context } = this;
-    const { folder, settings, log } = context;
+    const { memberDirectory, settings, log } = context;
     const { host, port } = addressOf(current.master, 'server');
     const replicaLines = this.externalReplicas.map(externalReplicaLine);
     const lines = [
@@ -123,18 +123,18 @@ export class Announcer {
       `sentinel config-epoch ${MASTER_NAME} ${current.epoch}`,
       `sentinel current-epoch ${current.epoch}`,
       ...(current.term === undefined ? [] : [`sentinel term ${MASTER_NAME} ${current.term}`]),
-      ...(folder.state.names === undefined ? this.knownLines : []),
+      ...(memberDirectory.state.names === undefined ? this.knownLines : []),
       ...replicaLines,
     ];
     const waiting = (this.nextWrite = []);
-    folder.writeConfig('sentinel', lines, (error) => {
+    memberDirectory.writeConfig('sentinel', lines, (error) => {
       this.nextWrite = null;
       if (error === null) {
         this.saved = current;
         this.savedReplicaLines = replicaLines.join();
       } else {
         // The member warns of a failing disk by itself, and its next reconciliation tries again.
-        log.verbose(`Cannot write ${folder.configPath('sentinel')}: ${systemErrorText(error)}`);
+        log.verbose(`Cannot write ${memberDirectory.configPath('sentinel')}: ${systemErrorText(error)}`);
       }
       if (waiting.length > 0) this.write(waiting);
       for (const callback of callbacks) callback(error === null);

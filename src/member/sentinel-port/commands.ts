@@ -1,21 +1,21 @@
 /** The SENTINEL subcommands at a member's Sentinel port. Changed settings apply to this member only, until it restarts. */
-import { isOwnPart, refusalWith } from '../../instance/administration/guards.js';
+import { isInternalClient, refusalWith } from '../../instance/administration/command-guards.js';
 import { sameAddress } from '../../client/address.js';
 import { NOT_AN_INTEGER } from '../../engine/commands/error-texts.js';
-import { answerWithChecks } from '../../engine/commands/failover-checks.js';
+import { replyWithChecks } from '../../engine/commands/failover-checks.js';
 import { writeHistory } from '../../engine/commands/failover-history.js';
 import type { ServerConfig } from '../../base/config/server-config.js';
 import { NO_EPOCH, parseEpoch } from '../../failover/epoch.js';
 import { matchesGlob } from '../../base/resp/glob.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { writePeriods } from '../../sentinel/commands/debugging.js';
-import { writeAnswer } from '../../sentinel/commands/failover.js';
+import { writeResponse } from '../../sentinel/commands/failover.js';
 import { configHandler } from '../../sentinel/commands/global-settings.js';
-import { commandsAround } from '../../sentinel/commands/index.js';
+import { sentinelCommandTable } from '../../sentinel/commands/index.js';
 import { writeQuorumCheck, writeRanking } from '../../sentinel/commands/inspection.js';
-import { writeFields } from '../../sentinel/commands/instance-maps.js';
+import { writeFields } from '../../sentinel/commands/instance-fields.js';
 import {
-  answerWhenReady,
+  replyWhenReady,
   NO_SUCH_MASTER,
   SAVE_FAILED,
   subcommand,
@@ -29,49 +29,49 @@ import type { CommandHandler, CommandSpec } from '../../engine/server/dispatch/c
 import { addressOf, nameAt } from '../model/member-list.js';
 import { MASTER_NAME } from '../components/configuration.js';
 import type { Announcer } from './announcer.js';
-import type { PortContext } from './context.js';
-import { fieldsOf, rankingOf, safetyOf } from './descriptions.js';
+import type { SentinelPortContext } from './context.js';
+import { fieldsOf, rankingOf, failoverSafetyOf } from './reply-fields.js';
 import type { ExternalReplicas } from './external-replicas.js';
-import type { MasterQueries } from './master-queries.js';
-import { OWN_SENTINEL, wayForSettings } from './refusals.js';
+import type { MasterAddressQueries } from './master-address-queries.js';
+import { MANAGED_SENTINEL_ADVICE, adviceForSettings } from './refused-settings.js';
 import { ServerRequests } from './server-requests.js';
-import type { ShownGroup, ShownInstance } from './shown-group.js';
+import type { SentinelModel, SentinelInstance } from './sentinel-model.js';
 
-interface CommandParts {
-  readonly context: PortContext;
+interface CommandDependencies {
+  readonly context: SentinelPortContext;
   readonly config: ServerConfig;
-  readonly group: ShownGroup;
+  readonly group: SentinelModel;
   readonly events: SentinelEventPublisher;
   readonly announcer: Announcer;
   readonly external: ExternalReplicas;
-  readonly masterQueries: MasterQueries;
+  readonly masterQueries: MasterAddressQueries;
 }
 
 type Handlers = Record<SubcommandName, CommandHandler>;
 
-export function portCommands(parts: CommandParts): CommandSpec[] {
-  const { context, group } = parts;
-  const requests = new ServerRequests(context, group, parts.external);
+export function portCommands(dependencies: CommandDependencies): CommandSpec[] {
+  const { context, group } = dependencies;
+  const requests = new ServerRequests(context, group, dependencies.external);
   const handlers: Handlers = {
-    ...inspections(parts),
-    ...changes(parts),
+    ...readHandlers(dependencies),
+    ...writeHandlers(dependencies),
     failover: withMaster((client, words) => requests.failOver(client, words)),
-    ckfailover: withMaster((client, words) => answerWithChecks(client, words, requests.trials)),
+    ckfailover: withMaster((client, words) => replyWithChecks(client, words, requests.trials)),
     'info-cache': (client, request) => requests.writeInfos(client, request.texts(2)),
-    'is-master-down-by-addr': (client, request) => answerWhetherDown(parts, client, request.texts(2)),
+    'is-master-down-by-addr': (client, request) => replyIsMasterDown(dependencies, client, request.texts(2)),
     // A member is never a candidate in an election among sentinels, so it ignores their candidacies.
     standing: ({ reply }) => reply.ok(),
     'stand-down': ({ reply }) => reply.ok(),
   };
-  return commandsAround(
+  return sentinelCommandTable(
     Object.entries(handlers).map(([name, handler]) => subcommand(name as SubcommandName, handler)),
     () => [MASTER_NAME],
     () => undefined,
   );
 }
 
-function inspections({ group, events, announcer, masterQueries }: CommandParts) {
-  const writeAll = ({ reply }: Client, instances: readonly ShownInstance[]): void => {
+function readHandlers({ group, events, announcer, masterQueries }: CommandDependencies) {
+  const writeAll = ({ reply }: Client, instances: readonly SentinelInstance[]): void => {
     reply.arrayHeader(instances.length);
     for (const instance of instances) writeFields(reply, fieldsOf(group, instance));
   };
@@ -96,8 +96,8 @@ function inspections({ group, events, announcer, masterQueries }: CommandParts) 
     'get-master-addr-by-name': (client, request) => {
       if (request.text(2) !== MASTER_NAME) return client.reply.nullArray();
       // A member's proxy gets the address without delay, because it verifies the role itself.
-      if (isOwnPart(client)) return writeAddress(client);
-      answerWhenReady<void>(
+      if (isInternalClient(client)) return writeAddress(client);
+      replyWhenReady<void>(
         client,
         (ready) => masterQueries.whenSettled(ready),
         () => writeAddress(client),
@@ -111,15 +111,15 @@ function inspections({ group, events, announcer, masterQueries }: CommandParts) 
       writeQuorumCheck(
         client,
         { usable, known: 1 + sentinels.size, quorum: settings.quorum },
-        safetyOf(group),
+        failoverSafetyOf(group),
       );
     }),
-    ranking: withMaster((client) => writeRanking(client, rankingOf(group), safetyOf(group))),
+    ranking: withMaster((client) => writeRanking(client, rankingOf(group), failoverSafetyOf(group))),
     'pending-scripts': ({ reply }) => reply.arrayHeader(0),
   } satisfies Partial<Handlers>;
 }
 
-function changes({ context, config, group, events, announcer, external }: CommandParts) {
+function writeHandlers({ context, config, group, events, announcer, external }: CommandDependencies) {
   const { settings, users } = context;
   const options = {
     resolveHostnames: true,
@@ -139,21 +139,21 @@ function changes({ context, config, group, events, announcer, external }: Comman
     'simulate-failure': (client) => refuse(client, 'simulate-failure'),
     debug: (client, { count }) => (count > 2 ? refuse(client, 'debug') : writePeriods(client, { periods })),
     config: (client, request) => {
-      const way = request.isWord(2, 'set') ? wayForSettings(request.texts(3)) : null;
-      return way === null ? configure(client, request) : refuse(client, 'config', way);
+      const advice = request.isWord(2, 'set') ? adviceForSettings(request.texts(3)) : null;
+      return advice === null ? configure(client, request) : refuse(client, 'config', advice);
     },
     set: withMaster((client, args) => {
-      const way = wayForSettings(args, group.settings.quorum);
-      if (way !== null) return refuse(client, 'set', way);
+      const advice = adviceForSettings(args, group.settings.quorum);
+      if (advice !== null) return refuse(client, 'set', advice);
       const scripts = { scriptsDenied: true, isExecutable: () => false };
       const problem = applySettings(group.settings, args, scripts, (_setting, words) =>
-        events.publish({ kind: 'setting-changed', master: group.reference, words }),
+        events.publish({ kind: 'setting-changed', master: group.reference, args: words }),
       );
       context.onChange();
       return problem === null ? client.reply.ok() : client.reply.error(problem);
     }),
     flushconfig: (client) =>
-      answerWhenReady<boolean>(
+      replyWhenReady<boolean>(
         client,
         (ready) => announcer.save(ready),
         (isSaved) => (isSaved ? client.reply.ok() : client.reply.error(SAVE_FAILED)),
@@ -177,8 +177,8 @@ function changes({ context, config, group, events, announcer, external }: Comman
   } satisfies Partial<Handlers>;
 }
 
-function answerWhetherDown(
-  { group: { master } }: CommandParts,
+function replyIsMasterDown(
+  { group: { master } }: CommandDependencies,
   client: Client,
   [host, portText, epochText]: readonly string[],
 ): void {
@@ -186,7 +186,7 @@ function answerWhetherDown(
   if (Number.isNaN(port) || epoch === null) return client.reply.error(NOT_AN_INTEGER);
   const isMaster = nameAt({ host, port }, 'server') === master.name;
   // The port never votes for a sentinel, because the servers hold their own elections.
-  writeAnswer(client, { down: isMaster && master.downSinceMs !== null, leader: null, epoch: NO_EPOCH });
+  writeResponse(client, { down: isMaster && master.downSinceMs !== null, leader: null, epoch: NO_EPOCH });
 }
 
 /** Checks the master's name, and passes the arguments after it to the handler. */
@@ -195,6 +195,6 @@ function withMaster(handler: (client: Client, words: string[]) => void): Command
     request.text(2) === MASTER_NAME ? handler(client, request.texts(3)) : client.reply.error(NO_SUCH_MASTER);
 }
 
-function refuse({ reply }: Client, name: SubcommandName, way = OWN_SENTINEL): void {
-  reply.error(refusalWith({ fullName: `sentinel|${name}` }, way));
+function refuse({ reply }: Client, name: SubcommandName, advice = MANAGED_SENTINEL_ADVICE): void {
+  reply.error(refusalWith({ fullName: `sentinel|${name}` }, advice));
 }

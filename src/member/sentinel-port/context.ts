@@ -5,23 +5,23 @@ import type { FileUsers } from '../access/file-users.js';
 import type { Ledger } from '../access/ledger.js';
 import type { MemberName } from '../model/member-list.js';
 import type { MemberSettings } from '../model/settings.js';
-import type { User, Users } from '../model/users.js';
-import type { ConfigurationFacts } from '../components/configuration.js';
-import type { PartContext } from '../components/server-process.js';
+import type { InternalUser, InternalUsers } from '../model/users.js';
+import type { ConfigurationInputs } from '../components/configuration.js';
+import type { ComponentContext } from '../components/server-process.js';
 
-export interface PortContext extends PartContext {
+export interface SentinelPortContext extends ComponentContext {
   readonly settings: MemberSettings;
-  readonly users: Users;
+  readonly users: InternalUsers;
   readonly ledger: Ledger;
   readonly fileUsers: FileUsers;
-  configurationFacts(): ConfigurationFacts;
-  answeredAtMs(name: MemberName): number | null;
+  configurationInputs(): ConfigurationInputs;
+  lastResponseAtMs(name: MemberName): number | null;
 }
 
 /** Connects to a server as an internal user. The caller closes the connection after its request. */
 export function connectAs(
-  { machine, users }: PortContext,
-  user: User,
+  { machine, users }: SentinelPortContext,
+  user: InternalUser,
   address: HostAndPort,
 ): ClientConnection {
   const { platform, network } = machine;

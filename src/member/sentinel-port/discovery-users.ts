@@ -1,14 +1,14 @@
 /** Lets the group's ACL users find the master. They keep their passwords, and all get the same read-only permissions. */
 import {
-  isSameWords,
-  partsOf,
+  isSameValue,
+  parseSubject,
   subjectOf,
   type Assignment,
-  type Position,
+  type LedgerPosition,
   type Subject,
-  type Words,
+  type SubjectValue,
 } from '../../instance/administration/changes.js';
-import { OWN_USER_PREFIX } from '../../instance/administration/protocol.js';
+import { INTERNAL_USER_PREFIX } from '../../instance/administration/member-protocol.js';
 import { BytesMap } from '../../base/resp/bytes-map.js';
 import { DEFAULT_USER } from '../../engine/server/acl/acl.js';
 import type { User } from '../../engine/server/acl/user.js';
@@ -16,12 +16,12 @@ import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import type { Server } from '../../engine/server/server.js';
 import { loginRules } from '../access/file-users.js';
-import { openMasters } from '../access/quorums.js';
+import { mastersWithOpenGate } from '../access/quorums.js';
 import type { GroupView } from '../decisions/group-view.js';
 import type { MemberName } from '../model/member-list.js';
-import type { PortContext } from './context.js';
+import type { SentinelPortContext } from './context.js';
 
-const QUERIES = [
+const SENTINEL_SUBCOMMANDS = [
   ...['get-master-addr-by-name', 'master', 'masters', 'get-primary-addr-by-name', 'primary', 'primaries'],
   ...['replicas', 'slaves', 'sentinels', 'myid', 'ckquorum'],
 ];
@@ -29,26 +29,26 @@ const COMMANDS = [
   ...['ping', 'role', 'info', 'command', 'acl|whoami'],
   ...['subscribe', 'unsubscribe', 'psubscribe', 'punsubscribe'],
   ...['setname', 'getname', 'setinfo', 'id', 'info'].map((name) => `client|${name}`),
-  ...QUERIES.map((name) => `sentinel|${name}`),
+  ...SENTINEL_SUBCOMMANDS.map((name) => `sentinel|${name}`),
 ];
 /** The permissions are an ACL selector, so that they conflict with no rule that an operator adds with ACL SETUSER at this port. */
 const PERMISSIONS = `(&* ${COMMANDS.map((name) => `+${name}`).join(' ')})`;
 
-const CUT_OFF =
+const CUT_OFF_ERROR =
   'LOADING This member is cut off from its group, and cannot tell whether the user is still valid';
 
 export class DiscoveryUsers {
   /** The login rules of the group's enabled users. */
-  private readonly logins = new BytesMap<Words>();
+  private readonly logins = new BytesMap<SubjectValue>();
   /** The user of new connections with `--discovery-without-password`. It is not in the ACL, so nobody can change it. */
   private readonly anonymous: User;
-  private position: Position | undefined;
+  private position: LedgerPosition | undefined;
   private fileUsers: readonly Assignment[] = [];
-  private fileRules = new BytesMap<Words>();
+  private fileRules = new BytesMap<SubjectValue>();
   private isCutOff = false;
 
   constructor(
-    private readonly context: PortContext,
+    private readonly context: SentinelPortContext,
     private readonly server: Server,
   ) {
     const anonymous = server.acl.changedCopy('anonymous', ['on', PERMISSIONS]);
@@ -64,12 +64,12 @@ export class DiscoveryUsers {
   }
 
   refusalFor(client: Client, command: Command): string | null {
-    return this.isCutOff && !command.needsNoAuth && this.hasGroupUser(client) ? CUT_OFF : null;
+    return this.isCutOff && !command.needsNoAuth && this.hasGroupUser(client) ? CUT_OFF_ERROR : null;
   }
 
   update(groupView: GroupView, master: MemberName): void {
     this.applyChanges(this.context.fileUsers.current(master));
-    this.isCutOff = !groupView.hasMajority && openMasters(groupView).length === 0;
+    this.isCutOff = !groupView.hasMajority && mastersWithOpenGate(groupView).length === 0;
     if (!this.isCutOff) return;
     // Subscribers are disconnected, because they send no command that could be refused.
     for (const client of [...this.server.clients.all()])
@@ -94,12 +94,12 @@ export class DiscoveryUsers {
   }
 
   private apply(subject: Subject): void {
-    const { kind, name } = partsOf(subject);
-    if (kind !== 'user' || name === DEFAULT_USER || name.startsWith(OWN_USER_PREFIX)) return;
+    const { kind, name } = parseSubject(subject);
+    if (kind !== 'user' || name === DEFAULT_USER || name.startsWith(INTERNAL_USER_PREFIX)) return;
     const { ledger, log } = this.context;
     const { acl } = this.server;
     const rules = loginRules(ledger.changes.get(subject)?.words ?? this.fileRules.get(subject) ?? []);
-    if (isSameWords(rules, this.logins.get(subject) ?? [])) return;
+    if (isSameValue(rules, this.logins.get(subject) ?? [])) return;
     if (rules.length > 0) {
       const problem = acl.restoreUser(name, [...rules, PERMISSIONS]);
       if (problem === null) return void this.logins.set(subject, rules);

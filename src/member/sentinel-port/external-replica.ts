@@ -3,15 +3,15 @@
  * because any user with the permission to replicate can announce an address, and would learn them.
  */
 import { formatAddress, type HostAndPort } from '../../client/address.js';
-import { KeptConnection } from '../../client/kept-connection.js';
+import { ReusableConnection } from '../../client/reusable-connection.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { parseInfo, type InfoReport } from '../../sentinel/instances/info-report.js';
 import { nameAt, type MemberName } from '../model/member-list.js';
 import type { KnownReplica, ServerView } from '../model/report.js';
-import { readInfo } from '../components/views.js';
-import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, REPOINTED_PROBE_MS } from '../times.js';
-import type { PortContext } from './context.js';
+import { readInfo } from '../components/server-view.js';
+import { COMMAND_TIMEOUT_MS, HEARTBEAT_MS, REPOINTED_PROBE_MS } from '../timeouts.js';
+import type { SentinelPortContext } from './context.js';
 
 export class ExternalReplica {
   readonly address: HostAndPort;
@@ -27,16 +27,16 @@ export class ExternalReplica {
   heardAtMs: number;
   /** The master that lists this replica as connected. */
   listedBy: MemberName | null = null;
-  orderedAtMs = -Infinity;
+  repointedAtMs = -Infinity;
   private hasCheckedAlias = false;
-  private readonly connection: KeptConnection;
+  private readonly connection: ReusableConnection;
   /** The timer of the next INFO request; null while a request is pending. */
   private timer: Timer | null = null;
   private lastWarning = '';
   private isClosed = false;
 
   constructor(
-    private readonly context: PortContext,
+    private readonly context: SentinelPortContext,
     { host, port, aliases }: KnownReplica,
   ) {
     const { platform, network } = context.machine;
@@ -44,7 +44,7 @@ export class ExternalReplica {
     this.name = formatAddress(this.address);
     this.aliases = new Map(aliases);
     this.heardAtMs = this.nowMs;
-    this.connection = new KeptConnection(
+    this.connection = new ReusableConnection(
       { timers: platform.timers, network },
       this.address,
       context.settings.externalReplicaLogin ?? {},
@@ -59,7 +59,7 @@ export class ExternalReplica {
     return host === null || port === null ? null : { host, port };
   }
 
-  noteListing(master: MemberName | null): void {
+  setListedBy(master: MemberName | null): void {
     if (master === this.listedBy) return;
     this.listedBy = master;
     this.hasCheckedAlias = false;
@@ -69,7 +69,7 @@ export class ExternalReplica {
   /** Points the replica at a master. Its clients stay connected, because it remains a replica. */
   follow({ host, port }: HostAndPort): void {
     const connection = this.connection.open();
-    this.orderedAtMs = this.nowMs;
+    this.repointedAtMs = this.nowMs;
     // A connection error is ignored, because the next INFO shows whether SLAVEOF has to be repeated.
     connection.ask(['SLAVEOF', host, String(port)], (_error, reply) => this.warnIfRefused(reply));
     // If CONFIG REWRITE fails, the replica restarts with its former master, and is repointed again.
@@ -110,12 +110,12 @@ export class ExternalReplica {
       .open()
       .ask(
         ['INFO'],
-        (error, reply) => this.take(error instanceof ReplyError ? error : reply),
+        (error, reply) => this.handleInfo(error instanceof ReplyError ? error : reply),
         COMMAND_TIMEOUT_MS,
       );
   }
 
-  private take(reply: Reply): void {
+  private handleInfo(reply: Reply): void {
     if (this.isClosed) return;
     const { state, nowMs, context } = this;
     this.warnIfRefused(reply);
@@ -126,7 +126,7 @@ export class ExternalReplica {
     if (this.info !== null) this.heardAtMs = nowMs;
     this.checkAlias();
     // The polling period grows with the time since SLAVEOF, because a partial resynchronization takes milliseconds, and a full one minutes.
-    const periodMs = Math.min(Math.max(nowMs - this.orderedAtMs, REPOINTED_PROBE_MS), HEARTBEAT_MS);
+    const periodMs = Math.min(Math.max(nowMs - this.repointedAtMs, REPOINTED_PROBE_MS), HEARTBEAT_MS);
     this.timer = context.machine.platform.timers.after(periodMs, () => this.probe());
     if (this.state !== state) context.onChange();
   }

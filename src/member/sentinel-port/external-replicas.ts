@@ -6,11 +6,11 @@ import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { addressOf, nameAt, type MemberName } from '../model/member-list.js';
 import type { KnownReplica } from '../model/report.js';
-import type { PortContext } from './context.js';
+import type { SentinelPortContext } from './context.js';
 import { ExternalReplica } from './external-replica.js';
 
 /** Limits the remembered replicas that are down, because a replica in a container may get a new address at each start. */
-const MOST_ABSENT_REPLICAS = 32;
+const MAX_ABSENT_REPLICAS = 32;
 
 export class ExternalReplicas {
   private readonly replicas = new Map<string, ExternalReplica>();
@@ -19,7 +19,7 @@ export class ExternalReplicas {
   private master: MemberName | null = null;
 
   constructor(
-    private readonly context: PortContext,
+    private readonly context: SentinelPortContext,
     saved: readonly KnownReplica[],
   ) {
     for (const replica of saved) this.add(replica);
@@ -52,14 +52,14 @@ export class ExternalReplicas {
         this.add(known);
     this.master = master;
     const connected = groupView.shards[0].viewOf(master)?.outsideReplicas ?? [];
-    const names = [groupView.own.name, master, ...groupView.contacts.keys()];
+    const names = [groupView.localMember.name, master, ...groupView.contacts.keys()];
     const isOfMember = (address: HostAndPort): boolean => names.includes(nameAt(address, 'server'));
     for (const address of connected) if (!isOfMember(address)) this.add({ aliases: [], ...address });
     if (this.replicas.size === 0) return;
     for (const name of names) this.members.set(formatAddress(addressOf(name, 'server')), name);
     const listed = new Set(connected.map(formatAddress));
     for (const replica of this.all) {
-      replica.noteListing(listed.has(replica.name) ? master : null);
+      replica.setListedBy(listed.has(replica.name) ? master : null);
       if (isOfMember(replica.address) || this.isDetached(replica)) this.remove(replica);
     }
     this.forgetAbsent(forgetAfterMs);
@@ -89,7 +89,7 @@ export class ExternalReplicas {
     const nowMs = this.context.machine.platform.clock.monotonicMs();
     const absent = this.all.filter(({ info, listedBy }) => info === null && listedBy === null);
     for (const [index, replica] of absent.sort((a, b) => b.heardAtMs - a.heardAtMs).entries())
-      if (index >= MOST_ABSENT_REPLICAS || (afterMs > 0 && nowMs - replica.heardAtMs > afterMs))
+      if (index >= MAX_ABSENT_REPLICAS || (afterMs > 0 && nowMs - replica.heardAtMs > afterMs))
         this.remove(replica);
   }
 

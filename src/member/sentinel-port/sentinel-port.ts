@@ -1,5 +1,5 @@
 /** A member's port for Sentinel clients. It presents the results of the servers' elections, and repoints external replicas. */
-import { isOwnPart, refusalOf } from '../../instance/administration/guards.js';
+import { isInternalClient, refusalOf } from '../../instance/administration/command-guards.js';
 import { formatAddress } from '../../client/address.js';
 import { loadConfig } from '../../base/config/config-file.js';
 import { ServerConfig } from '../../base/config/server-config.js';
@@ -25,17 +25,17 @@ import { addressOf, type MemberName } from '../model/member-list.js';
 import { UNLIMITED_PROCESS } from '../model/process-limits.js';
 import type { SentinelView } from '../model/report.js';
 import { sentinelPortLines } from '../components/configuration.js';
-import { FAILOVER_MARGIN_MS } from '../times.js';
+import { FAILOVER_MARGIN_MS } from '../timeouts.js';
 import type { Announcer } from './announcer.js';
 import { portCommands } from './commands.js';
-import type { PortContext } from './context.js';
-import { cutOffRefusal } from './cut-off-refusals.js';
-import { infoSectionOf } from './descriptions.js';
+import type { SentinelPortContext } from './context.js';
+import { cutOffRefusal } from './partition-errors.js';
+import { infoSectionOf } from './reply-fields.js';
 import { DiscoveryUsers } from './discovery-users.js';
 import { ExternalReplicas } from './external-replicas.js';
-import { MasterQueries } from './master-queries.js';
-import { Repointer } from './repointer.js';
-import { ShownGroup, type Instance, type Vote } from './shown-group.js';
+import { MasterAddressQueries } from './master-address-queries.js';
+import { ReplicaRepointer } from './replica-repointer.js';
+import { SentinelModel, type MemberInstance, type Vote } from './sentinel-model.js';
 
 const ID_LENGTH = 40;
 
@@ -45,16 +45,16 @@ export class SentinelPort {
   /** Whether the port was closed, by its member or by SHUTDOWN. */
   isClosed = false;
   private readonly server: Server;
-  private readonly group: ShownGroup;
+  private readonly group: SentinelModel;
   private readonly external: ExternalReplicas;
-  private readonly repointer: Repointer;
-  private readonly masterQueries: MasterQueries;
+  private readonly repointer: ReplicaRepointer;
+  private readonly masterQueries: MasterAddressQueries;
   private readonly discoveryUsers: DiscoveryUsers;
   private listener: Listener | null = null;
   private appliedPasswords = '';
 
   constructor(
-    private readonly context: PortContext,
+    private readonly context: SentinelPortContext,
     private readonly announcer: Announcer,
     groupView: GroupView,
   ) {
@@ -68,25 +68,25 @@ export class SentinelPort {
       parallelSyncs: list.names.length,
     };
     const config = new ServerConfig(platform.processes, 'sentinel');
-    const options = sentinelPortLines(context.configurationFacts()).join('\n');
+    const options = sentinelPortLines(context.configurationInputs()).join('\n');
     const { users } = loadConfig(config, platform.disk, { path: null, standardInput: null, options });
     config.assign('maxclients', (context.settings.limits ?? UNLIMITED_PROCESS).sentinelClients);
     const server = (this.server = createSentinelCore({ platform, config, log: context.log }));
     const events = this.createEvents();
     const external = (this.external = new ExternalReplicas(context, announcer.externalReplicas));
-    const parts = {
+    const dependencies = {
       clock: platform.clock,
       settings: this.settings,
       events,
       external,
       timers: platform.timers,
       refusesWhenCutOff: context.settings.refusesWhenCutOff === true,
-      answeredAtMs: (name: MemberName) => context.answeredAtMs(name),
+      lastResponseAtMs: (name: MemberName) => context.lastResponseAtMs(name),
       idOf: (name: MemberName) => this.idOf(name),
     };
-    const group = (this.group = new ShownGroup(parts, groupView, announcer.current));
-    this.repointer = new Repointer(context, external, group);
-    const masterQueries = (this.masterQueries = new MasterQueries(platform.timers, group));
+    const group = (this.group = new SentinelModel(dependencies, groupView, announcer.current));
+    this.repointer = new ReplicaRepointer(context, external, group);
+    const masterQueries = (this.masterQueries = new MasterAddressQueries(platform.timers, group));
     server.commands.register(
       portCommands({ context, config, group, events, announcer, external, masterQueries }),
     );
@@ -97,8 +97,8 @@ export class SentinelPort {
       isOpenToClients: context.settings.isOpenToClients === true,
       intercept: (client, command, request) =>
         this.discoveryUsers.refusalFor(client, command) ??
-        (group.isCutOff && !isOwnPart(client) ? cutOffRefusal(command) : null) ??
-        (command.isAdmin && !isOwnPart(client) && (refusalOf(client, command, request) ?? false)),
+        (group.isCutOff && !isInternalClient(client) ? cutOffRefusal(command) : null) ??
+        (command.isAdmin && !isInternalClient(client) && (refusalOf(client, command, request) ?? false)),
       hides: () => false,
       acknowledge: (_client, _kind, _names, writeReply) => writeReply(),
     };
@@ -115,8 +115,8 @@ export class SentinelPort {
     const { servers, sentinels, announcement } = this.group;
     return {
       id: this.announcer.id,
-      servers: answering(servers),
-      sentinels: answering(sentinels),
+      servers: respondingMembers(servers),
+      sentinels: respondingMembers(sentinels),
       externalReplicas: this.announcer.externalReplicas,
       ...announcement,
     };
@@ -138,8 +138,8 @@ export class SentinelPort {
     server.scheduleTurnEnd();
   }
 
-  keepPasswords(): void {
-    const { users, passwordHashes } = this.context.configurationFacts();
+  applyPasswords(): void {
+    const { users, passwordHashes } = this.context.configurationInputs();
     const commands = users.passwordCommands('sentinel', passwordHashes);
     if (commands.join() === this.appliedPasswords) return;
     this.appliedPasswords = commands.join();
@@ -151,7 +151,7 @@ export class SentinelPort {
   }
 
   /** Applies `reported-redis-version`, because clients that depend on the version query this port before any server. */
-  keepVersion(version: string = REDIS_VERSION): void {
+  applyReportedVersion(version: string = REDIS_VERSION): void {
     const { config } = this.server;
     if (config.values['reported-redis-version'] !== version) config.assign('reported-redis-version', version);
   }
@@ -228,7 +228,7 @@ export class SentinelPort {
   }
 }
 
-function answering(instances: ReadonlyMap<MemberName, Instance>): MemberName[] {
+function respondingMembers(instances: ReadonlyMap<MemberName, MemberInstance>): MemberName[] {
   return [...instances.values()]
     .flatMap(({ name, silentSinceMs }) => (silentSinceMs === null ? [name] : []))
     .sort();

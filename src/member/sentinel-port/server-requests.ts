@@ -3,39 +3,39 @@ import { reasonOf } from '../../client/errors.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { wrongArgumentCount } from '../../engine/commands/error-texts.js';
 import { fileTrial } from '../../engine/commands/failover-checks.js';
-import { PASSED, type Trial } from '../../failover/checks.js';
+import { PASSED, type DryRun } from '../../failover/failover-checks.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { answerWhenReady } from '../../sentinel/commands/subcommand.js';
+import { replyWhenReady } from '../../sentinel/commands/subcommand.js';
 import { ACCEPTED_LOSS, describeRefusals } from '../../sentinel/events.js';
 import { refusalsOf } from '../../sentinel/failover/group-facts.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { addressOf, type MemberName } from '../model/member-list.js';
 import { MASTER_NAME } from '../components/configuration.js';
-import { COMMAND_TIMEOUT_MS } from '../times.js';
-import { connectAs, type PortContext } from './context.js';
-import { rankingOf } from './descriptions.js';
+import { COMMAND_TIMEOUT_MS } from '../timeouts.js';
+import { connectAs, type SentinelPortContext } from './context.js';
+import { rankingOf } from './reply-fields.js';
 import type { ExternalReplicas } from './external-replicas.js';
-import type { ShownGroup } from './shown-group.js';
+import type { SentinelModel } from './sentinel-model.js';
 
 /** The errors of a master that is switching over, or has just done so. */
-const HANDING_OVER = /^ERR FAILOVER (already in progress|is not valid when server is a replica)/;
+const SWITCHOVER_IN_PROGRESS = /^ERR FAILOVER (already in progress|is not valid when server is a replica)/;
 
-type Answered = (problem: string | null, reply: Reply) => void;
+type ReplyCallback = (problem: string | null, reply: Reply) => void;
 
 export class ServerRequests {
   constructor(
-    private readonly context: PortContext,
-    private readonly group: ShownGroup,
+    private readonly context: SentinelPortContext,
+    private readonly group: SentinelModel,
     private readonly external: ExternalReplicas,
   ) {}
 
   /** SENTINEL FAILOVER. A working master switches over; otherwise the best replica starts an election. */
-  failOver(client: Client, words: readonly string[]): void {
+  failOver(client: Client, args: readonly string[]): void {
     const { group, context } = this;
     const { reply } = client;
-    const [mode = 'coordinated'] = words.map((word) => toLowerAscii(word));
+    const [mode = 'coordinated'] = args.map((word) => toLowerAscii(word));
     const acceptsLoss = mode === 'accept-loss';
-    if (words.length > 1 || (mode !== 'coordinated' && !acceptsLoss))
+    if (args.length > 1 || (mode !== 'coordinated' && !acceptsLoss))
       return reply.error(wrongArgumentCount('sentinel|failover'));
     if (acceptsLoss && group.groupView.group.size.acknowledgements === 0)
       return reply.error('ERR ACCEPT-LOSS is for groups with min-replicas-to-acknowledge above 0');
@@ -43,32 +43,32 @@ export class ServerRequests {
       reply.error(`NOGOODSLAVE No suitable replica to promote (${reason})`);
     const ranking = rankingOf(group, acceptsLoss);
     if (ranking.ranked.length === 0) return refuse(describeRefusals(refusalsOf(ranking)));
-    const [receiver, order] = this.orderFor(ranking.ranked[0].member, acceptsLoss);
+    const [receiver, command] = this.failoverCommandFor(ranking.ranked[0].member, acceptsLoss);
     context.log.notice(`A client requested a failover to ${ranking.ranked[0].member}.`);
-    answerWhenReady<string | null>(
+    replyWhenReady<string | null>(
       client,
-      (ready) => this.ask(receiver, order, ready),
+      (ready) => this.sendCommand(receiver, command, ready),
       (problem) => {
         if (problem === null) reply.simple(acceptsLoss ? `OK ${ACCEPTED_LOSS}` : 'OK');
-        else if (HANDING_OVER.test(problem)) reply.error('INPROG Failover already in progress');
+        else if (SWITCHOVER_IN_PROGRESS.test(problem)) reply.error('INPROG Failover already in progress');
         else refuse(`${receiver}: ${problem}`);
       },
     );
   }
 
-  get trials(): Trial[] {
+  get trials(): DryRun[] {
     const { group, context } = this;
-    const replicas = group.replicas.map((replica): Trial => ({
+    const replicas = group.replicas.map((replica): DryRun => ({
       subject: 'replica',
       name: group.referenceOf(replica).name,
       begin: (done) => {
         if (replica.downSinceMs !== null) return done({ code: 'no-answer', reason: 'it is down' });
-        this.ask(replica.name, ['ROLE'], (reason) =>
+        this.sendCommand(replica.name, ['ROLE'], (reason) =>
           done(reason === null ? PASSED : { code: 'no-answer', reason }),
         );
       },
     }));
-    return [fileTrial(context.machine.platform, context.folder.configPath('sentinel')), ...replicas];
+    return [fileTrial(context.machine.platform, context.memberDirectory.configPath('sentinel')), ...replicas];
   }
 
   /** SENTINEL INFO-CACHE. The member caches no INFO of the members' servers, so it fetches each one now. */
@@ -79,14 +79,14 @@ export class ServerRequests {
     const texts = new Map<MemberName, Reply>();
     const collect = (ready: () => void): void => {
       for (const { name, silentSinceMs } of servers) {
-        const take: Answered = (_problem, text) => {
+        const collectReply: ReplyCallback = (_problem, text) => {
           if (texts.set(name, text).size === servers.length) ready();
         };
-        if (silentSinceMs === null) this.ask(name, ['INFO'], take);
-        else take(null, null);
+        if (silentSinceMs === null) this.sendCommand(name, ['INFO'], collectReply);
+        else collectReply(null, null);
       }
     };
-    answerWhenReady<void>(client, collect, () => {
+    replyWhenReady<void>(client, collect, () => {
       const entries = [
         ...servers.map(({ name }) => ({ ageMs: 0, text: texts.get(name) })),
         ...this.external.all.map(({ heardAtMs, infoText }) => ({
@@ -108,7 +108,10 @@ export class ServerRequests {
     });
   }
 
-  private orderFor(successor: MemberName, acceptsLoss: boolean): [receiver: MemberName, order: string[]] {
+  private failoverCommandFor(
+    successor: MemberName,
+    acceptsLoss: boolean,
+  ): [receiver: MemberName, order: string[]] {
     const { master, settings } = this.group;
     if (acceptsLoss) return [successor, ['FAILOVER', 'ACCEPT-LOSS']];
     const hasSteppedDown = master.view?.master === null && !master.view.isLeading;
@@ -120,7 +123,7 @@ export class ServerRequests {
     ];
   }
 
-  private ask(name: MemberName, command: readonly string[], callback: Answered): void {
+  private sendCommand(name: MemberName, command: readonly string[], callback: ReplyCallback): void {
     const connection = connectAs(this.context, 'member', addressOf(name, 'server'));
     const finish = (error: Error | null, reply: Reply): void => {
       connection.close();

@@ -3,47 +3,53 @@
  * failover.
  */
 import type { LocalView } from '../decisions/local-view.js';
-import type { Condition } from '../controllers/controller.js';
+import type { ReconcileResult } from '../controllers/controller.js';
 import { ConditionTimer } from '../model/condition-timer.js';
-import type { Deadlines } from '../model/schedule.js';
+import type { Deadlines } from '../model/reconcile-scheduler.js';
 import type { MemberSettings } from '../model/settings.js';
-import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from '../times.js';
+import { ELECTION_MS, FAILOVER_MARGIN_MS, PEER_TIMEOUT_MS } from '../timeouts.js';
 
-interface OwnState {
-  readonly hasAllParts: boolean;
+interface LocalState {
+  readonly hasAllComponents: boolean;
   /** The server may lack a change of users or settings. */
   readonly isGateClosed: boolean;
 }
 
 export class Readiness {
   isReady = false;
-  private readonly conditions: ConditionTimer<'unready' | 'cut off' | 'apart'>;
+  private readonly conditionTimer: ConditionTimer<'unready' | 'cut off' | 'apart'>;
 
   constructor(
     deadlines: Deadlines,
     private readonly settings: MemberSettings,
   ) {
-    this.conditions = new ConditionTimer(deadlines);
+    this.conditionTimer = new ConditionTimer(deadlines);
   }
 
-  judge(
+  update(
     local: LocalView,
-    { works, isAcknowledged }: Condition,
-    { hasAllParts, isGateClosed }: OwnState,
+    { isServing, isAcknowledged }: ReconcileResult,
+    { hasAllComponents, isGateClosed }: LocalState,
   ): void {
-    const { groupView, own } = local;
+    const { groupView, localServer } = local;
     const { downAfterMs, list } = this.settings;
-    const isLate = this.conditions.hasHeld('unready', !works, downAfterMs + FAILOVER_MARGIN_MS);
+    const isLate = this.conditionTimer.hasHeld('unready', !isServing, downAfterMs + FAILOVER_MARGIN_MS);
     // A member without a majority becomes unready sooner, because no failover would help it. A group of two is exempt, because it loses its
     // majority whenever one member restarts.
-    const isInMinority = !works && !groupView.hasMajority && list.names.length > 2;
-    const isCutOff = this.conditions.hasHeld(
+    const isInMinority = !isServing && !groupView.hasMajority && list.names.length > 2;
+    const isCutOff = this.conditionTimer.hasHeld(
       'cut off',
       isInMinority,
       Math.max(0, downAfterMs - PEER_TIMEOUT_MS),
     );
-    const isApart = this.conditions.hasHeld('apart', !works && groupView.isApartFromMaster(own), ELECTION_MS);
-    const isWell = this.isReady ? !isLate && !isCutOff && !isApart : works && isAcknowledged && !isGateClosed;
-    this.isReady = hasAllParts && isWell && !local.isLeftOut;
+    const isCutOffFromMaster = this.conditionTimer.hasHeld(
+      'apart',
+      !isServing && groupView.isCutOffFromMaster(localServer),
+      ELECTION_MS,
+    );
+    const isHealthy = this.isReady
+      ? !isLate && !isCutOff && !isCutOffFromMaster
+      : isServing && isAcknowledged && !isGateClosed;
+    this.isReady = hasAllComponents && isHealthy && !local.isStale;
   }
 }

@@ -23,31 +23,31 @@
 import type { Proxy } from '../../proxy/proxy.js';
 import { formatAddress } from '../../client/address.js';
 import { membersIn } from '../access/secret-controller.js';
-import { startGroupProxy, tellSlowServers } from '../components/proxy.js';
+import { startGroupProxy, notifySlowServers } from '../components/proxy.js';
 import { LayoutController } from '../controllers/layout-controller.js';
 import type { GroupView } from '../decisions/group-view.js';
-import { layoutNotes } from '../decisions/layout-notes.js';
+import { layoutConditions } from '../decisions/layout-conditions.js';
 import { LocalView } from '../decisions/local-view.js';
 import type { Keyring } from '../model/keyring.js';
 import { proxyPortOf, serverAddress } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import { serverIn, type Group, type Report } from '../model/report.js';
 import { slowServersIn } from '../model/routing.js';
-import type { Schedule } from '../model/schedule.js';
-import type { Repair } from '../repair/repair.js';
+import type { ReconcileScheduler } from '../model/reconcile-scheduler.js';
+import type { RepairController } from '../repair/repair-controller.js';
 import type { Supervisor, SupervisorContext } from './supervisor.js';
 
 export interface ServersContext extends Omit<SupervisorContext, 'proxy' | 'usedCores'> {
-  readonly schedule: Schedule;
+  readonly schedule: ReconcileScheduler;
   /** The repair of the member's data directory, as opposed to that of a shard's directory. */
-  readonly repair: Repair;
+  readonly repair: RepairController;
 }
 
 export type ServersReport = Pick<Report, 'servers' | 'sentinel' | 'onlyJob'>;
 
 export abstract class Servers {
   /** True from the member's admission until its components have stopped. */
-  haveBegun = false;
+  haveStarted = false;
   isReady = false;
   /** The member's proxy; null for a witness. */
   proxy: Proxy | null = null;
@@ -60,8 +60,8 @@ export abstract class Servers {
   protected readonly shared: SupervisorContext;
 
   constructor(protected readonly context: ServersContext) {
-    const { settings, folder, log, schedule } = context;
-    this.layouts = settings.list.isCluster ? new LayoutController(folder, log, schedule) : null;
+    const { settings, memberDirectory, log, schedule } = context;
+    this.layouts = settings.list.isCluster ? new LayoutController(memberDirectory, log, schedule) : null;
     this.shared = {
       ...context,
       proxy: () => this.proxy,
@@ -75,12 +75,15 @@ export abstract class Servers {
   abstract describe(isRunning: boolean): ServersReport;
 
   /** Runs the supervisors. @throws the system's error */
-  protected abstract supervise(groupView: GroupView): { isReady: boolean; notes: readonly Note[] };
+  protected abstract supervise(groupView: GroupView): {
+    isReady: boolean;
+    conditions: readonly MemberCondition[];
+  };
 
   /** @throws the system's error, before anything has started */
-  begin(group: Group): void {
+  start(group: Group): void {
     const { machine, settings, users, log, onChange, onFailure } = this.context;
-    this.haveBegun = true;
+    this.haveStarted = true;
     if (settings.list.witnesses.includes(settings.self)) return;
     // With `--cluster` most clients connect to the nodes directly, so a proxy port that is in use does not stop the member.
     const warn = ({ message }: Error): void => log.warning(`This member has no proxy. ${message}`);
@@ -96,18 +99,18 @@ export abstract class Servers {
 
   /** A text that changes with each write and vote of the servers; null unless at least one server is doing its job. */
   get activity(): string | null {
-    if (!this.work('some')) return null;
-    const parts = this.supervisors.map(({ server, controller }) => {
+    if (!this.areServing('some')) return null;
+    const counters = this.supervisors.map(({ server, controller }) => {
       const info = server?.view?.info;
       const record = controller?.witness?.record;
       return [info?.get('change_count'), info?.get('durable_term'), record?.term.number, record?.version];
     });
-    return parts.join();
+    return counters.join();
   }
 
   /** Whether some, or all, of the servers are doing their job in the group. */
-  work(which: 'some' | 'every'): boolean {
-    return this.supervisors[which](({ condition }) => condition?.works === true);
+  areServing(which: 'some' | 'every'): boolean {
+    return this.supervisors[which](({ reconcileResult }) => reconcileResult?.isServing === true);
   }
 
   /** The supervisors whose servers are in the layout, with their views. */
@@ -122,27 +125,28 @@ export abstract class Servers {
    * Detects slow and stuck servers, and notifies the proxy.
    * @param groupView null before the member has a group
    */
-  watch(own: Report, groupView: GroupView | null): void {
-    const all = [...(groupView?.servers ?? own.servers)];
+  watch(localMember: Report, groupView: GroupView | null): void {
+    const all = [...(groupView?.servers ?? localMember.servers)];
     for (const supervisor of this.supervisors) {
       const local = groupView === null ? undefined : LocalView.of(groupView, supervisor.shard);
-      const record = serverIn(own, supervisor.shard);
+      const record = serverIn(localMember, supervisor.shard);
       const index = record === undefined ? -1 : all.indexOf(record);
       if (index >= 0) all[index] = supervisor.watch(all[index], local, all.toSpliced(index, 1));
     }
-    tellSlowServers(this.proxy, slowServersIn(all));
+    notifySlowServers(this.proxy, slowServersIn(all));
   }
 
   /** @throws the system's error */
-  reconcile(groupView: GroupView): readonly Note[] {
+  reconcile(groupView: GroupView): readonly MemberCondition[] {
     const { layout } = groupView.group;
     if (layout !== null) this.layouts?.reconcile(groupView, layout);
-    const { isReady, notes } = this.supervise(groupView);
-    if (this.supervisors.every(({ condition }) => condition?.hasLogins !== false)) this.noteLogins(groupView);
+    const { isReady, conditions } = this.supervise(groupView);
+    if (this.supervisors.every(({ reconcileResult }) => reconcileResult?.hasCredentials !== false))
+      this.onCredentialsApplied(groupView);
     if (isReady !== this.isReady)
       this.context.log.notice(isReady ? 'This member is ready.' : 'This member is not ready.');
     this.isReady = isReady;
-    return layout === null ? notes : [...notes, ...layoutNotes(groupView, layout)];
+    return layout === null ? conditions : [...conditions, ...layoutConditions(groupView, layout)];
   }
 
   /** Stops the servers, and then the proxy, so that its commands in flight reach the next masters. */
@@ -167,7 +171,7 @@ export abstract class Servers {
 
   /** After a stop, allows another {@link start}. */
   reset(): void {
-    this.haveBegun = false;
+    this.haveStarted = false;
     this.proxy = null;
     for (const supervisor of this.allSupervisors) supervisor.controller = null;
   }
@@ -185,9 +189,9 @@ export abstract class Servers {
    * Records that the servers have the current passwords. After a rotation it disconnects the replicas of former members, because an
    * established link survives a password change.
    */
-  private noteLogins(groupView: GroupView): void {
+  private onCredentialsApplied(groupView: GroupView): void {
     const former = this.appliedKeyring;
-    const { keyring } = this.context.folder;
+    const { keyring } = this.context.memberDirectory;
     this.appliedKeyring = keyring;
     if (
       former === null ||

@@ -2,11 +2,11 @@
 import { isSystemError } from '../../base/platform/system-errors.js';
 import { invariant } from '../../failover/durable/invariant.js';
 import { clusterSeeds } from '../components/proxy.js';
-import { keyCountIn } from '../components/views.js';
+import { keyCountIn } from '../components/server-view.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { LocalView } from '../decisions/local-view.js';
-import { replacementNote } from '../decisions/layout-notes.js';
-import { mayDeleteFiles } from '../decisions/removal.js';
+import { replacementCondition } from '../decisions/layout-conditions.js';
+import { mayDeleteFiles } from '../decisions/shard-removal.js';
 import { ShardDirectories } from '../directory/shard-directories.js';
 import { ConditionTimer } from '../model/condition-timer.js';
 import {
@@ -20,13 +20,13 @@ import {
   type ShardId,
 } from '../model/layout.js';
 import type { MemberName } from '../model/member-list.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import type { Group } from '../model/report.js';
-import { HEAVY_WORK_TURN_MS, SETTLED_GROUP_MS } from '../times.js';
+import { HEAVY_WORK_TURN_MS, SETTLED_GROUP_MS } from '../timeouts.js';
 import { Servers, type ServersContext, type ServersReport } from './servers.js';
 import { HEAVY_WORK, ShardServer } from './shard-server.js';
 import type { Supervisor } from './supervisor.js';
-import { Turn } from './turn.js';
+import { TurnQueue } from './turn-queue.js';
 
 export class ShardServers extends Servers {
   readonly single = null;
@@ -36,16 +36,16 @@ export class ShardServers extends Servers {
   private readonly removals = new Map<ShardServer, 'stopping' | 'deleted' | 'kept'>();
   private readonly turns = HEAVY_WORK.map((work) => ({
     work,
-    turn: new Turn<ShardServer>(HEAVY_WORK_TURN_MS),
+    turn: new TurnQueue<ShardServer>(HEAVY_WORK_TURN_MS),
   }));
   private readonly directories = new ShardDirectories(
     this.context.machine.platform,
-    this.context.folder,
+    this.context.memberDirectory,
     this.context.settings.directory,
     this.context.settings.config,
     this.context.log,
   );
-  private readonly conditions = new ConditionTimer<'healthy'>(this.context.schedule);
+  private readonly conditionTimer = new ConditionTimer<'healthy'>(this.context.schedule);
   private seededVersion = 0;
 
   constructor(context: ServersContext) {
@@ -62,31 +62,35 @@ export class ShardServers extends Servers {
     return { servers, sentinel: null };
   }
 
-  override begin(group: Group): void {
+  override start(group: Group): void {
     const { settings, log } = this.context;
     const layout = shardedLayoutOf(group);
     if (layout !== null && shardCountOf(layout) !== settings.list.shardCount)
       log.notice(
         `The number of shards is ${shardCountOf(layout)}. --shards applies only to a new group; \`vedette group reshard\` changes it.`,
       );
-    super.begin(group);
+    super.start(group);
   }
 
   protected override get allSupervisors(): readonly Supervisor[] {
     return [...this.servers.values()].map(({ supervisor }) => supervisor);
   }
 
-  protected supervise(groupView: GroupView): { isReady: boolean; notes: readonly Note[] } {
+  protected supervise(groupView: GroupView): { isReady: boolean; conditions: readonly MemberCondition[] } {
     const { repair, schedule } = this.context;
     const layout = shardedLayoutOf(groupView.group);
     invariant(layout !== null, 'a member with --shards has a sharded layout');
     if (layout.version !== this.seededVersion)
       this.proxy?.useCluster(clusterSeeds(groupView.list, groupView.group));
     this.seededVersion = layout.version;
-    repair.check.reconcile(false);
+    repair.diskCheck.reconcile(false);
     this.openServers();
-    const isSettled = this.conditions.hasHeld('healthy', groupView.health === 'healthy', SETTLED_GROUP_MS);
-    const problems = this.notesOf(() => {
+    const isSettled = this.conditionTimer.hasHeld(
+      'healthy',
+      groupView.health === 'healthy',
+      SETTLED_GROUP_MS,
+    );
+    const problems = this.catchingDirectoryErrors(() => {
       this.followLayout(groupView, layout);
       return this.directories.reconcile(isSettled);
     });
@@ -98,29 +102,29 @@ export class ShardServers extends Servers {
         servers.filter((server) => server.needsTurn(work)),
         schedule.monotonicMs(),
       );
-    const notes = placed.flatMap(({ server, shard }) => {
+    const conditions = placed.flatMap(({ server, shard }) => {
       const local = LocalView.of(groupView, shard);
       if (local === undefined) return [];
       server.turns = turns.flatMap(({ work, turn }) => (turn.holder === server ? work : []));
       return [
-        ...this.notesOf(() => {
+        ...this.catchingDirectoryErrors(() => {
           server.supervise(local, shard);
           return [];
         }),
-        ...server.memberNotes,
+        ...server.memberConditions,
       ];
     });
-    const replacement = this.isReady ? null : replacementNote(groupView, layout);
+    const replacement = this.isReady ? null : replacementCondition(groupView, layout);
     return {
-      isReady: replacement === null && this.judgeReadiness(groupView, servers),
-      notes: [...problems, ...notes, ...(replacement === null ? [] : [replacement])],
+      isReady: replacement === null && this.computeReadiness(groupView, servers),
+      conditions: [...problems, ...conditions, ...(replacement === null ? [] : [replacement])],
     };
   }
 
   /** The servers that the stored layout has on this machine. */
   private get placed(): { readonly server: ShardServer; readonly shard: NamedShard }[] {
-    const { folder, settings } = this.context;
-    return (shardedLayoutOf(folder.state.group)?.shards ?? []).flatMap((shard) => {
+    const { memberDirectory, settings } = this.context;
+    return (shardedLayoutOf(memberDirectory.state.group)?.shards ?? []).flatMap((shard) => {
       const server = this.servers.get(shard.number);
       const isCurrent =
         server !== undefined && isSameShard(server.shard, shard) && !this.removals.has(server);
@@ -133,7 +137,7 @@ export class ShardServers extends Servers {
    * must not take every member out of a load balancer. The member then stays ready while some of its servers fail, because its proxy still
    * serves clients.
    */
-  private judgeReadiness(groupView: GroupView, servers: readonly ShardServer[]): boolean {
+  private computeReadiness(groupView: GroupView, servers: readonly ShardServer[]): boolean {
     if (this.proxy === null || this.proxy.isRefusing || this.context.repair.hasFailingDisk) return false;
     const isServerReady = ({ supervisor }: ShardServer): boolean => supervisor.readiness.isReady;
     const serves =
@@ -141,7 +145,7 @@ export class ShardServers extends Servers {
       (groupView.hasMajority && groupView.shards.some(({ isWritable }) => isWritable));
     if (this.isReady || !serves) return serves;
     const hosted = groupView.shards.filter(
-      ({ named }) => named && hostsOf(named).includes(groupView.own.name),
+      ({ layoutEntry }) => layoutEntry && hostsOf(layoutEntry).includes(groupView.localMember.name),
     );
     return (
       this.proxy.isReady &&
@@ -151,7 +155,7 @@ export class ShardServers extends Servers {
   }
 
   private openServers(): void {
-    for (const { number, since } of this.context.folder.state.shards ?? [])
+    for (const { number, since } of this.context.memberDirectory.state.shards ?? [])
       if (!this.servers.has(number))
         this.servers.set(number, new ShardServer(this.shared, { number, since }));
   }
@@ -162,8 +166,8 @@ export class ShardServers extends Servers {
    * @throws the system's error
    */
   private followLayout(groupView: GroupView, layout: ShardedLayout): void {
-    const { folder, settings } = this.context;
-    const { shards = [], formerName } = folder.state;
+    const { memberDirectory, settings } = this.context;
+    const { shards = [], formerName } = memberDirectory.state;
     const isHostedBy = (name: MemberName | undefined, id: ShardId): boolean =>
       layout.shards.some((shard) => isSameShard(shard, id) && hostsOf(shard).some((host) => host === name));
     for (const server of this.servers.values()) {
@@ -176,13 +180,13 @@ export class ShardServers extends Servers {
     const added = layout.shards.filter(
       (shard) => hostsOf(shard).includes(settings.self) && !this.servers.has(shard.number),
     );
-    if (folder.pending !== null || ended.length + added.length === 0) return;
+    if (memberDirectory.pending !== null || ended.length + added.length === 0) return;
     for (const [{ shard }, state] of ended)
       if (state === 'kept') this.directories.setAside(shard);
       else this.directories.delete(shard);
     for (const shard of added) this.directories.clear(shard);
     const kept = shards.filter((each) => !ended.some(([{ shard }]) => isSameShard(shard, each)));
-    folder.save(
+    memberDirectory.save(
       { shards: [...kept, ...added.map(({ number, since }) => ({ number, since, wasPlaced: false }))] },
       () => {
         for (const [server] of ended) {
@@ -200,7 +204,7 @@ export class ShardServers extends Servers {
     const mayDelete = mayDeleteFiles(groupView, server.describe(true), view ? keyCountIn(view) : undefined);
     // The AOF files are deleted asynchronously, because deleting a large file synchronously would delay the machine heartbeat. Errors are
     // reported later, by the removal of the directory.
-    const paths = mayDelete ? serverFiles.logPaths() : [];
+    const paths = mayDelete ? serverFiles.aofPaths() : [];
     const deleteNext = (): void => {
       const path = paths.pop();
       if (path !== undefined) return machine.platform.disk.unlink(path, deleteNext);
@@ -219,7 +223,7 @@ export class ShardServers extends Servers {
    * Turns a file system error into a condition, so that an unusable directory stops only its own shard. The next reconciliation tries
    * again.
    */
-  private notesOf(work: () => Note[]): Note[] {
+  private catchingDirectoryErrors(work: () => MemberCondition[]): MemberCondition[] {
     try {
       return work();
     } catch (error) {

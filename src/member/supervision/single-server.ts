@@ -2,10 +2,10 @@
 import { invariant } from '../../failover/durable/invariant.js';
 import { ClusterController } from '../controllers/cluster-controller.js';
 import { GroupController } from '../controllers/group-controller.js';
-import { ListedPlacement } from '../controllers/listed-placement.js';
+import { MemberListPlacement } from '../controllers/member-list-placement.js';
 import type { GroupView } from '../decisions/group-view.js';
 import { LocalView } from '../decisions/local-view.js';
-import type { Note } from '../model/note-kinds.js';
+import type { MemberCondition } from '../model/conditions.js';
 import type { Group } from '../model/report.js';
 import { Servers, type ServersReport } from './servers.js';
 import { Supervisor } from './supervisor.js';
@@ -22,19 +22,19 @@ export class SingleServer extends Servers {
     return { servers: [server], sentinel, onlyJob };
   }
 
-  override begin(group: Group): void {
+  override start(group: Group): void {
     const { context } = this.single;
     this.single.controller = context.settings.list.isCluster
-      ? new ClusterController(context, new ListedPlacement(context))
+      ? new ClusterController(context, new MemberListPlacement(context))
       : new GroupController(context);
-    super.begin(group);
+    super.start(group);
   }
 
-  protected supervise(groupView: GroupView): { isReady: boolean; notes: readonly Note[] } {
+  protected supervise(groupView: GroupView): { isReady: boolean; conditions: readonly MemberCondition[] } {
     const { single } = this;
     const local = LocalView.of(groupView);
     invariant(local !== undefined, 'a member without --shards has one server');
     single.reconcile(local);
-    return { isReady: single.readiness.isReady, notes: single.condition?.notes ?? [] };
+    return { isReady: single.readiness.isReady, conditions: single.reconcileResult?.conditions ?? [] };
   }
 }

@@ -2,14 +2,19 @@
  * Everything that a member has once for each server: its controller, failure detectors, repair, fitness, and exchange of users and
  * settings.
  */
-import type { Administrator } from '../access/administrator.js';
+import type { AccessCoordinator } from '../access/access-coordinator.js';
 import type { Passwords } from '../access/passwords.js';
-import type { ServerAccess } from '../access/server-access.js';
+import type { ServerAccessSync } from '../access/server-access-sync.js';
 import type { ServerProcess } from '../components/server-process.js';
-import { ServerWatch } from '../components/server-watch.js';
-import { keyCountIn, queueOverloadIn, usedBytesIn, type OwnServer } from '../components/views.js';
+import { StallMonitor } from '../components/stall-monitor.js';
+import {
+  keyCountIn,
+  queueOverloadIn,
+  usedBytesIn,
+  type LocalServerState,
+} from '../components/server-view.js';
 import type {
-  Condition,
+  ReconcileResult,
   Controller,
   ControllerContext,
   ControllerReport,
@@ -20,19 +25,19 @@ import { FitnessController } from '../fitness/fitness-controller.js';
 import type { ShardId } from '../model/layout.js';
 import type { Report, ServerReport } from '../model/report.js';
 import type { PeerMachines } from '../peers/peers.js';
-import type { Repair } from '../repair/repair.js';
-import { BusyRelay } from '../silence/busy-relay.js';
-import { MasterWatch } from '../silence/master-watch.js';
-import { MasterLog } from './master-log.js';
+import type { RepairController } from '../repair/repair-controller.js';
+import { BusyRelay } from '../liveness/busy-relay.js';
+import { MasterWatch } from '../liveness/master-watch.js';
+import { MasterChangeLogger } from './master-change-logger.js';
 import { Readiness } from './readiness.js';
 
 /** What a member shares with its supervisors. For a shard, the settings, the files and the log are those of its server. */
 export interface SupervisorContext extends Omit<
   ControllerContext,
-  'serverWatch' | 'mayStart' | 'hasIntactFiles' | 'onDiskError' | 'configurationFacts'
+  'stallMonitor' | 'mayStart' | 'hasIntactFiles' | 'onDiskError' | 'configurationInputs'
 > {
   readonly peers: PeerMachines;
-  readonly administrator: Administrator;
+  readonly accessCoordinator: AccessCoordinator;
   readonly passwords: Passwords;
 }
 
@@ -40,10 +45,10 @@ export class Supervisor {
   /** Null while the member does not participate in its group. */
   controller: Controller | null = null;
   /** The result of the last reconciliation. */
-  condition: Condition | null = null;
+  reconcileResult: ReconcileResult | null = null;
   readonly context: ControllerContext;
-  readonly access: ServerAccess;
-  readonly serverWatch: ServerWatch;
+  readonly access: ServerAccessSync;
+  readonly stallMonitor: StallMonitor;
   readonly fitness: FitnessController;
   readonly readiness: Readiness;
 
@@ -51,37 +56,37 @@ export class Supervisor {
   private minLimitBytes = 0;
   private readonly masterWatch: MasterWatch | null;
   private readonly busyRelay: BusyRelay;
-  private readonly masterLog: MasterLog;
-  private readonly administrator: Administrator;
+  private readonly masterChangeLogger: MasterChangeLogger;
+  private readonly accessCoordinator: AccessCoordinator;
 
   constructor(
     shared: SupervisorContext,
-    readonly repair: Repair,
+    readonly repair: RepairController,
   ) {
     const { machine, settings, log, schedule, users, passwords, peers } = shared;
-    this.serverWatch = new ServerWatch(machine.platform, settings, log, schedule);
+    this.stallMonitor = new StallMonitor(machine.platform, settings, log, schedule);
     this.context = {
       ...shared,
-      serverWatch: this.serverWatch,
+      stallMonitor: this.stallMonitor,
       // A server that is open to clients gets no password hashes, because ACL LIST shows them, and a hash can be enough to join the group
       // (model/users.ts).
-      configurationFacts: () => ({
+      configurationInputs: () => ({
         settings,
         users,
         passwordHashes: settings.isOpenToClients === true ? [] : passwords.acceptedHashes,
-        datasetDirective: shared.folder.datasetDirective,
+        datasetDirective: shared.memberDirectory.datasetDirective,
       }),
       hasIntactFiles: () => !repair.hasFailingDisk,
-      onDiskError: (problem) => repair.check.noteFailure(problem),
+      onDiskError: (problem) => repair.diskCheck.recordFailure(problem),
       mayStart: () => this.controller === null || (!this.fitness.clock.isWaiting && repair.mayStart()),
     };
-    this.administrator = shared.administrator;
-    this.access = shared.administrator.addServer(settings.shard);
+    this.accessCoordinator = shared.accessCoordinator;
+    this.access = shared.accessCoordinator.addServer(settings.shard);
     this.fitness = new FitnessController(this.context, peers);
     this.readiness = new Readiness(schedule, settings);
     this.masterWatch = settings.watchesMachines === true ? new MasterWatch(shared) : null;
     this.busyRelay = new BusyRelay(settings);
-    this.masterLog = new MasterLog(this.context);
+    this.masterChangeLogger = new MasterChangeLogger(this.context);
   }
 
   /** The server's shard; undefined without `--shards`. */
@@ -100,42 +105,42 @@ export class Supervisor {
 
   /** @param isRunning the member has neither retired nor started to shut down */
   describe(isRunning: boolean): { server: ServerReport } & Pick<Report, 'sentinel' | 'onlyJob'> {
-    const { repair, serverWatch } = this;
+    const { repair, stallMonitor } = this;
     const { settings, serverFiles } = this.context;
     const isWitness = settings.list.witnesses.includes(settings.self);
     const view = this.server?.view ?? undefined;
-    const parts: ControllerReport = this.controller?.describe() ?? {
-      hasData: !isWitness && isRunning && (serverFiles.hasLog || serverFiles.hasSnapshot),
+    const controllerReport: ControllerReport = this.controller?.describe() ?? {
+      hasData: !isWitness && isRunning && (serverFiles.hasAof || serverFiles.hasSnapshot),
       view: null,
       sentinel: null,
     };
     const server: ServerReport = {
       name: settings.self,
       shard: settings.shard,
-      view: parts.view,
-      hasData: parts.hasData && !repair.isDamaged,
+      view: controllerReport.view,
+      hasData: controllerReport.hasData && !repair.hasCorruption,
       usedBytes: this.usedBytes,
       dataset: view && this.describeDataset(view),
-      typedNotes: this.condition?.notes,
+      typedNotes: this.reconcileResult?.conditions,
       isReady: this.readiness.isReady,
-      trouble: repair.trouble ?? undefined,
+      trouble: repair.blocker ?? undefined,
       hasFailingDisk: repair.hasFailingDisk,
       isFsyncOverdue: repair.isFsyncOverdue || undefined,
-      hasDamagedFiles: repair.isDamaged,
+      hasDamagedFiles: repair.hasCorruption,
       silenceLimitMs: this.masterWatch?.limitMs,
       fitness: this.fitness.report,
-      overload: view && (serverWatch.overload ?? queueOverloadIn(view.info)),
-      ...serverWatch.report,
+      overload: view && (stallMonitor.overload ?? queueOverloadIn(view.info)),
+      ...stallMonitor.report,
       ...this.access.report,
     };
-    return { server, sentinel: parts.sentinel, onlyJob: parts.onlyJob };
+    return { server, sentinel: controllerReport.sentinel, onlyJob: controllerReport.onlyJob };
   }
 
   /** @param isQuiet the group is healthy, and the member's proxy has no clients */
   heartbeat(isRunning: boolean, isQuiet: boolean): void {
     if (this.controller === null) return;
     this.controller.heartbeat();
-    if (isRunning) this.repair.check.reconcile(false);
+    if (isRunning) this.repair.diskCheck.reconcile(false);
     this.fitness.heartbeat(isQuiet);
   }
 
@@ -153,32 +158,32 @@ export class Supervisor {
    * @param others all other servers
    */
   watch(record: ServerReport, local: LocalView | undefined, others: readonly ServerReport[]): ServerReport {
-    const { server, serverWatch, busyRelay } = this;
-    serverWatch.reconcile(record.view, local);
-    const own = { ...record, ...serverWatch.report };
-    if (server === null) return own;
+    const { server, stallMonitor, busyRelay } = this;
+    stallMonitor.reconcile(record.view, local);
+    const updatedRecord = { ...record, ...stallMonitor.report };
+    if (server === null) return updatedRecord;
     busyRelay.relayHeartbeats(server, others);
-    busyRelay.sendLimits(server, [own, ...others], local?.others ?? []);
-    busyRelay.interruptIf(serverWatch.isOverdue, server);
-    return own;
+    busyRelay.sendLimits(server, [updatedRecord, ...others], local?.others ?? []);
+    busyRelay.interruptIf(stallMonitor.isOverdue, server);
+    return updatedRecord;
   }
 
   reconcile(local: LocalView): void {
     const { controller, repair, fitness } = this;
     if (controller === null) return;
     this.minLimitBytes = minLimitOf(local);
-    const condition = controller.reconcile(local);
-    repair.reconcile(local, controller.server, controller.hasAllParts);
-    const notes = [
-      ...condition.notes,
+    const reconcileResult = controller.reconcile(local);
+    repair.reconcile(local, controller.server, controller.hasAllComponents);
+    const conditions = [
+      ...reconcileResult.conditions,
       ...fitness.reconcile(local, controller.server),
-      ...fitness.clock.notes,
+      ...fitness.clock.conditions,
     ];
-    this.condition = { ...condition, notes };
-    this.masterLog.reconcile(local);
-    this.readiness.judge(local, condition, {
-      hasAllParts:
-        controller.hasAllParts && !repair.hasFailingDisk && this.context.proxy()?.isRefusing !== true,
+    this.reconcileResult = { ...reconcileResult, conditions };
+    this.masterChangeLogger.reconcile(local);
+    this.readiness.update(local, reconcileResult, {
+      hasAllComponents:
+        controller.hasAllComponents && !repair.hasFailingDisk && this.context.proxy()?.isRefusing !== true,
       isGateClosed: this.access.isGateClosed,
     });
   }
@@ -186,7 +191,7 @@ export class Supervisor {
   /** Stops the server. A master switches over first. */
   stop(callback: () => void): void {
     this.readiness.isReady = false;
-    this.condition = null;
+    this.reconcileResult = null;
     this.fitness.suspend();
     if (this.controller === null) callback();
     else this.controller.stop(callback);
@@ -195,10 +200,10 @@ export class Supervisor {
   close(): void {
     this.fitness.close();
     this.masterWatch?.close();
-    this.administrator.removeServer(this.access);
+    this.accessCoordinator.removeServer(this.access);
   }
 
-  private describeDataset(view: OwnServer): ServerReport['dataset'] {
+  private describeDataset(view: LocalServerState): ServerReport['dataset'] {
     const keyCount = keyCountIn(view);
     const { wait, offset } = view.shared;
     if (wait === undefined || keyCount === undefined) return undefined;

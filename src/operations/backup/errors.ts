@@ -24,7 +24,7 @@ export class BackupError extends Error {
   }
 }
 
-export class PlaceFull extends BackupError {
+export class LocationFull extends BackupError {
   constructor(message: string) {
     super('PLACE', message);
   }

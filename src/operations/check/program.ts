@@ -5,7 +5,7 @@ import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { Terminal } from '../../base/platform/terminal.js';
 import { bytesFromText } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
-import { CheckFailed, LogCheck, type CheckOptions } from './check-log.js';
+import { CheckFailed, AofCheck, type CheckOptions } from './check-aof.js';
 import { RdbCheck } from './check-rdb.js';
 import { fileBlocks } from './file-blocks.js';
 
@@ -64,9 +64,9 @@ export async function runCheckAof(
     terminal.write(request);
     return 1;
   }
-  const check = new LogCheck(platform, request.options, {
+  const check = new AofCheck(platform, request.options, {
     print: (text) => terminal.write(bytesFromText(text)),
-    confirm: (question) => confirm(terminal, question),
+    confirm: (prompt) => confirm(terminal, prompt),
   });
   try {
     await check.check(request.path);
@@ -78,11 +78,11 @@ export async function runCheckAof(
 }
 
 /** Asks a question. Resolves to true if the next line of standard input begins with a y. */
-function confirm(terminal: Terminal, question: string): Promise<boolean> {
-  if (!terminal.isInputTerminal) terminal.write(question);
+function confirm(terminal: Terminal, prompt: string): Promise<boolean> {
+  if (!terminal.isInputTerminal) terminal.write(prompt);
   const lines = terminal.openLines({ history: [], complete: () => [], isRemembered: () => false });
   return new Promise((resolve) => {
-    lines.next(question, (line) => {
+    lines.next(prompt, (line) => {
       lines.close();
       resolve(line !== null && /^[yY]/.test(line));
     });

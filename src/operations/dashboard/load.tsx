@@ -13,10 +13,10 @@ import {
   memoryText,
   searchText,
   slowTable,
-  waitText,
+  latencyText,
   type Table,
 } from '../monitoring/load/load-text.js';
-import type { LargestKeys, Load, Memory, Waits } from '../monitoring/load/load.js';
+import type { LargestKeys, Load, Memory, Latencies } from '../monitoring/load/load.js';
 import { request } from './requests.js';
 
 const INTERVAL_MS = 2000;
@@ -70,7 +70,7 @@ export function LoadCards({ children }: { children: ComponentChildren }) {
       ))}
       <div class="cards">
         {children}
-        {load?.waits && <WaitCard waits={load.waits} />}
+        {load?.waits && <LatencyCard waits={load.waits} />}
         {load !== null && (
           <Card title="Memory">
             {load.memory.length === 0 ? (
@@ -121,18 +121,18 @@ export function Card({
   );
 }
 
-function WaitCard({ waits }: { waits: Waits }) {
-  const most = waits.buckets.reduce((largest, { commands }) => Math.max(largest, commands), 1);
+function LatencyCard({ waits }: { waits: Latencies }) {
+  const maxCount = waits.buckets.reduce((maxValue, { commands }) => Math.max(maxValue, commands), 1);
   return (
     <Card
       title="Latency"
       hint={`of clients at ${waits.proxies} ${waits.proxies === 1 ? 'proxy' : 'proxies'}`}
     >
-      <p>{waitText(waits)}</p>
+      <p>{latencyText(waits)}</p>
       <div class="histogram" aria-hidden="true">
         {waits.buckets.map(({ upToMs, commands }, index) => (
           <div title={`${formatCount(commands)} ${bucketText(waits, index)}`}>
-            {commands > 0 && <i style={{ height: `${(100 * commands) / most}%` }} />}
+            {commands > 0 && <i style={{ height: `${(100 * commands) / maxCount}%` }} />}
             {upToMs !== null && LABELLED_MS.includes(upToMs) && (
               <span class="quiet">{formatShortTime(upToMs)}</span>
             )}
@@ -191,7 +191,7 @@ function KeyCard({ load: { largestKeys, showsKeys }, search }: { load: Load; sea
 function Rows({ table: { columns, rows } }: { table: Table }) {
   const [showsAll, setShowsAll] = useState(false);
   if (rows.length === 0) return <p class="quiet">None.</p>;
-  const most = rows.reduce((largest, { weight }) => Math.max(largest, weight), Number.MIN_VALUE);
+  const maxCount = rows.reduce((maxValue, { weight }) => Math.max(maxValue, weight), Number.MIN_VALUE);
   return (
     <>
       <div class="table">
@@ -205,7 +205,7 @@ function Rows({ table: { columns, rows } }: { table: Table }) {
           </thead>
           <tbody>
             {(showsAll ? rows : rows.slice(0, FIRST_ROWS)).map(({ cells, weight }) => (
-              <tr style={{ '--share': `${(100 * weight) / most}%` }}>
+              <tr style={{ '--share': `${(100 * weight) / maxCount}%` }}>
                 {cells.map((cell, index) => (
                   <td class={columns[index][1]} title={cell}>
                     <div>{cell}</div>

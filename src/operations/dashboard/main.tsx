@@ -3,7 +3,13 @@ import { render } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { backupText } from '../monitoring/model/backup.js';
 import { consistencyText } from '../monitoring/model/consistency.js';
-import { describeFact, headlineOf, leadOf, paragraphsOf, shownMigration } from '../monitoring/headline.js';
+import {
+  describeFact,
+  headlineOf,
+  leadCauseOf,
+  paragraphsOf,
+  shownMigration,
+} from '../monitoring/headline.js';
 import type { Failover } from '../monitoring/history/failovers.js';
 import type { Status } from '../monitoring/model/status.js';
 import type { LabState } from '../monitoring/web/messages.js';
@@ -12,7 +18,7 @@ import { LiveFeed } from './live-feed.js';
 import { Card, LoadCards } from './load.js';
 import { Load, Rates } from './rates.js';
 import { request } from './requests.js';
-import { ServedMembers } from './served-members.js';
+import { MemberCards } from './member-cards.js';
 import { Topology } from './topology.js';
 
 const LABELS = { healthy: 'Healthy', 'at-risk': 'At risk', down: 'Down', advice: 'Advice' };
@@ -60,7 +66,7 @@ function Page() {
   if (status === null) return <p>{staleReason} Connecting …</p>;
   const utcOffsetMs = -new Date(status.timeMs).getTimezoneOffset() * 60_000;
   const { served, health } = status;
-  const warning = health === 'healthy' && leadOf(status) !== undefined ? ' with a warning' : '';
+  const warning = health === 'healthy' && leadCauseOf(status) !== undefined ? ' with a warning' : '';
   const label = shownMigration(status) ? 'Migrating' : `${LABELS[health]}${warning}`;
   return (
     <>
@@ -81,7 +87,7 @@ function Page() {
           {served === undefined ? (
             <Topology status={status} lab={lab} act={act} />
           ) : (
-            <ServedMembers status={status} members={served} lab={lab} act={act} />
+            <MemberCards status={status} members={served} lab={lab} act={act} />
           )}
         </div>
         <aside>

@@ -1,17 +1,17 @@
 /** The topology view: the proxy, each master above its replicas with its verdict, and then the sentinels. */
 import { formatBytes } from '../../base/text/format.js';
-import { shardTitle, type MemberStatus, type Status } from '../monitoring/model/status.js';
+import { shardTitle, type InstanceStatus, type Status } from '../monitoring/model/status.js';
 import { FaultButtons, OtherProcesses, ProxyCard, type LabProps } from './lab.js';
 
 /** With more groups the cards are smaller, and those that need attention come first. */
-const MOST_LARGE_GROUPS = 6;
+const MAX_LARGE_GROUPS = 6;
 
 export function Topology({ status, lab, act }: LabProps & { status: Status }) {
-  const isLarge = status.groups.length > MOST_LARGE_GROUPS;
+  const isLarge = status.groups.length > MAX_LARGE_GROUPS;
   const groups = status.groups.toSorted((a, b) =>
     isLarge ? Number(a.verdict.health === 'healthy') - Number(b.verdict.health === 'healthy') : 0,
   );
-  const cards = (isShown: (member: MemberStatus) => boolean) =>
+  const cards = (isShown: (member: InstanceStatus) => boolean) =>
     status.members.filter(isShown).map((member) => (
       <article
         key={member.address}
@@ -79,7 +79,7 @@ export function figuresOf({
   clients,
   memoryBytes,
   commandsPerSecond,
-}: Pick<MemberStatus, 'lagBytes' | 'clients' | 'memoryBytes' | 'commandsPerSecond'>): string {
+}: Pick<InstanceStatus, 'lagBytes' | 'clients' | 'memoryBytes' | 'commandsPerSecond'>): string {
   const figures = [
     lagBytes !== null && `lag ${formatBytes(lagBytes)}`,
     clients !== null && `clients ${clients}`,

@@ -1,12 +1,12 @@
 /** The step `abort`: deletes the copy in a target that does not serve, and makes it an ordinary empty group. */
-import { cleared, refusesClients, type MigrationRecord } from '../../instance/migration/record.js';
+import { cleared, refusesClients, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
 import { retrying, type MigrationContext, type TargetContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
-import { isSameDeployment, SourceIdentity } from './identity.js';
+import { isSameDeployment, SourceIdentity } from './source-identity.js';
 import { Losses } from './losses.js';
 import type { Confirm } from './rollback.js';
-import type { Side } from './side.js';
+import type { MigrationSide } from './migration-side.js';
 import { EMPTYING } from './target/import-claim.js';
 import { describeClone } from './target/ownership.js';
 import { fallbackRecords } from './target/retention.js';
@@ -14,7 +14,7 @@ import { isCompleteCopy, TargetState } from './target/state.js';
 
 const DISCARD = 'To delete its data, and lose the writes that only it has, add --discard-copy.';
 
-export type SourceOpener = (record: MigrationRecord) => Promise<Side>;
+export type SourceOpener = (record: MigrationRecord) => Promise<MigrationSide>;
 
 /**
  * @param openSource null if the operator discards the copy regardless of what the source has

@@ -5,13 +5,13 @@ import { readFacts } from './checking/facts.js';
 import { dataBytesOf, findingsOf, keyCountOf, type Finding } from './checking/rules.js';
 import { retrying, type MigrationContext } from './context.js';
 import { CopyGuard } from './copying/copy-guard.js';
-import { reasonForFullCopy } from './copying/resumption.js';
+import { reasonForFullSync } from './copying/resumption.js';
 import { asMigrationError } from './errors.js';
-import type { Shards, Side } from './side.js';
+import type { Shards, MigrationSide } from './migration-side.js';
 import { TargetState } from './target/state.js';
 
 export interface SideDescription {
-  readonly topology: Side['access']['mode'];
+  readonly topology: MigrationSide['access']['mode'];
   readonly version: string;
   readonly masters: readonly string[];
   readonly replicas: readonly string[];
@@ -28,7 +28,7 @@ export interface CheckOptions {
   /** How many keys to examine for their types and names. */
   readonly sampleSize: number;
   /** The next step does a full resynchronization even if the streams could continue. */
-  readonly copiesAll?: boolean;
+  readonly needsFullSync?: boolean;
   readonly replacesCopy?: boolean;
 }
 
@@ -37,7 +37,7 @@ export async function check(context: MigrationContext, options: CheckOptions): P
   const facts = await retrying(context, () => readFacts(context, options.sampleSize));
   const { shards, keyCount } = facts.target.state;
   const findings = findingsOf(facts);
-  const text = await retrying(context, () => targetProblem(context, options));
+  const text = await retrying(context, () => targetBlocker(context, options));
   if (text !== null) findings.unshift({ severity: 'blocker', code: 'target', text });
   return {
     source: { ...describe(context.source, facts.shards, keyCountOf(facts)), memoryBytes: dataBytesOf(facts) },
@@ -47,12 +47,12 @@ export async function check(context: MigrationContext, options: CheckOptions): P
 }
 
 /** Why `follow` or `copy` would refuse to change the target; null if they would proceed. */
-async function targetProblem(context: MigrationContext, options: CheckOptions): Promise<string | null> {
+async function targetBlocker(context: MigrationContext, options: CheckOptions): Promise<string | null> {
   const [state, shards] = await Promise.all([TargetState.read(context.target), context.source.shards()]);
   const guard = new CopyGuard(context, options.replacesCopy === true);
   try {
     await guard.admit(state, shards);
-    const needsCopy = options.copiesAll === true || reasonForFullCopy(state, shards) !== null;
+    const needsCopy = options.needsFullSync === true || reasonForFullSync(state, shards) !== null;
     if (!needsCopy || shards.openSlot !== null) return null;
     await guard.expectReplaceable(state, shards);
     await guard.keepsFormer(state);
@@ -64,7 +64,7 @@ async function targetProblem(context: MigrationContext, options: CheckOptions): 
   }
 }
 
-function describe({ access }: Side, { masters }: Shards, keys: number): SideDescription {
+function describe({ access }: MigrationSide, { masters }: Shards, keys: number): SideDescription {
   const versionOf = (product: string): string | undefined =>
     masters[0].info.get(`${product.toLowerCase()}_version`);
   const product = ['Vedette', 'Valkey'].find(versionOf) ?? 'Redis';

@@ -2,7 +2,7 @@
 import { delay } from '../../base/platform/delay.js';
 import type { Platform } from '../../base/platform/platform.js';
 import { asMigrationError } from './errors.js';
-import type { Side } from './side.js';
+import type { MigrationSide } from './migration-side.js';
 
 export const RETRY_PAUSE_MS = 250;
 
@@ -15,14 +15,14 @@ export type MigrationEvent =
 
 export interface TargetContext {
   readonly platform: Platform;
-  readonly target: Side;
+  readonly target: MigrationSide;
   /** How long a step waits for a failover, or for the target to catch up. */
   readonly waitMs: number;
   readonly onEvent: (event: MigrationEvent) => void;
 }
 
 export interface MigrationContext extends TargetContext {
-  readonly source: Side;
+  readonly source: MigrationSide;
 }
 
 /** Repeats work that a failover has interrupted, until `waitMs` after its first failure. @throws MigrationError */

@@ -3,12 +3,12 @@
  * it a failure removes the fence again, and after it a repetition only opens the other shards.
  */
 import { formatAddress } from '../../client/address.js';
-import { cleared, ID_LENGTH, type MigrationRecord } from '../../instance/migration/record.js';
-import { memoryProblem } from './checking/capacity.js';
+import { cleared, ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
+import { memoryError } from './checking/capacity.js';
 import { INCOMPLETE_SOURCE } from './checking/rules.js';
 import { retrying, type MigrationContext } from './context.js';
 import { CopyGuard } from './copying/copy-guard.js';
-import { reasonForFullCopy } from './copying/resumption.js';
+import { reasonForFullSync } from './copying/resumption.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
 import {
   expectFenceable,
@@ -25,10 +25,10 @@ import {
   type FenceReport,
 } from './fencing.js';
 import { MigrationFollower } from './follow.js';
-import { SourceIdentity } from './identity.js';
+import { SourceIdentity } from './source-identity.js';
 import { prepareWithoutSource } from './lost-source.js';
 import { Census, expectNoKeysWithoutSlots } from './source/census.js';
-import { hasOwnFence, isFenced } from './source/fence.js';
+import { hasMigrationFence, isFenced } from './source/fence.js';
 import { describeProblems, type Inventory, type SourceServer } from './source/inventory.js';
 import { UserRollback } from './source/user-rollback.js';
 import { dismissWaitingClients } from './source/waiting-clients.js';
@@ -152,7 +152,7 @@ export class Cutover {
     const { context, options } = this;
     const state = await TargetState.read(context.target);
     const inventory = await this.refreshed(earlier, state);
-    const openSlot = new Census(inventory).openSlotProblem();
+    const openSlot = new Census(inventory).openSlotError();
     if (openSlot !== null) unavailable(openSlot);
     await expectNoKeysWithoutSlots(context.source, inventory.servers[0]);
     expectCompleteCopy(state);
@@ -183,7 +183,7 @@ export class Cutover {
     const { context, options, operation } = this;
     const before = await TargetState.read(context.target);
     if (before.first.phase === 'complete') return await before.open();
-    this.expectOwnTurn(before, interrupted);
+    this.expectNoOtherOperation(before, interrupted);
     const present = await this.refreshed(inventory, before);
     expectNoOpenSlot(present);
     const begun = { operation, users: await UserRollback.digests(context, before), ...before.owner };
@@ -212,7 +212,7 @@ export class Cutover {
       this.counters !== (await writeCounters(context.source))
     )
       refuse('A client still writes to the source. Stop it, and run the cutover again.');
-    this.expectOwnTurn(state, operation);
+    this.expectNoOtherOperation(state, operation);
     await state.open({ quiet: this.counters ?? '' });
   }
 
@@ -269,7 +269,7 @@ export class Cutover {
     expectOneMaster(inventory);
     if (inventory.servers.some(({ info }) => info.has('restore_incomplete'))) refuse(INCOMPLETE_SOURCE);
     expectNoForeignFence(inventory, first);
-    if (first.operation === undefined && isFenced(master) && !hasOwnFence(master, first))
+    if (first.operation === undefined && isFenced(master) && !hasMigrationFence(master, first))
       refuseForeignFence(master.name);
     if (!this.options.areWritersStopped) expectFenceable(this.context, inventory, this.options);
     return inventory;
@@ -284,7 +284,7 @@ export class Cutover {
     if (outcome === 'lagging')
       refuse('The target does not catch up with the source. Try again under a lighter load.');
     const shards = await context.source.shards();
-    const reason = reasonForFullCopy(state, shards);
+    const reason = reasonForFullSync(state, shards);
     if (reason !== null) {
       await new CopyGuard(context, false).expectReplaceable(state, shards);
       refuse(`The target needs a new full copy, because ${reason}. Run \`vedette migrate follow\`.`);
@@ -304,16 +304,13 @@ export class Cutover {
   private async expectCapacity({ shards }: TargetState): Promise<void> {
     await Promise.all(
       shards.masters.map(async ({ address }) => {
-        const problem = memoryProblem(
-          formatAddress(address),
-          await this.context.target.info(address, 'memory'),
-        );
-        if (problem !== null) refuse(problem);
+        const error = memoryError(formatAddress(address), await this.context.target.info(address, 'memory'));
+        if (error !== null) refuse(error);
       }),
     );
   }
 
-  private expectOwnTurn({ first }: TargetState, alternative: string | undefined): void {
+  private expectNoOtherOperation({ first }: TargetState, alternative: string | undefined): void {
     if (first.phase !== 'importing' || ![this.operation, alternative].includes(first.operation))
       throw conflict();
   }
@@ -351,8 +348,8 @@ function expectCompleteCopy(state: TargetState): void {
 
 /** Refuses a source with a migrating slot. This is not retried, because a fenced source cannot finish the move. */
 function expectNoOpenSlot(inventory: Inventory): void {
-  const problem = new Census(inventory).openSlotProblem();
-  if (problem !== null) refuse(problem);
+  const error = new Census(inventory).openSlotError();
+  if (error !== null) refuse(error);
 }
 
 function conflict(): MigrationError {

@@ -1,7 +1,7 @@
 /** The identities of a side's dataset and of the copies in the target, in the form that `compareDatasets` takes. */
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import { rangesOf } from '../../client/cluster-nodes.js';
-import type { MigrationRecord } from '../../instance/migration/record.js';
+import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import {
   identityShape,
   joinShards,
@@ -10,12 +10,12 @@ import {
 } from '../../replication/dataset/identity.js';
 import { identityInInfo } from '../../replication/dataset/info-fields.js';
 import { isNode, type ServerState } from '../backup/taking/server-state.js';
-import type { Shards, Side } from './side.js';
+import type { Shards, MigrationSide } from './migration-side.js';
 import { parsePosition, type StreamPosition } from './target/positions.js';
 
 export const UNKNOWN_DATASET: DatasetIdentity = { label: null, shards: [] };
 
-export async function readDataset(side: Side, { masters }: Shards): Promise<DatasetIdentity> {
+export async function readDataset(side: MigrationSide, { masters }: Shards): Promise<DatasetIdentity> {
   const identities = masters.map(async (master) => {
     const info = await side.info(master.address);
     const { label, shards } = identityInInfo(info, slotsOf(master));

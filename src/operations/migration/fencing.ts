@@ -1,10 +1,10 @@
 /** Sets and removes the source's fence for a cutover or a rollback. The target stores what is needed to undo it. */
 import { formatAddress } from '../../client/address.js';
 import { rangesOf } from '../../client/cluster-nodes.js';
-import type { MigrationRecord } from '../../instance/migration/record.js';
+import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import { retrying, type MigrationContext } from './context.js';
 import { refuse, unavailable } from './errors.js';
-import type { Side } from './side.js';
+import type { MigrationSide } from './migration-side.js';
 import {
   fenceCommands,
   formerIn,
@@ -169,12 +169,12 @@ export async function setFence(
     readable: readable.map(({ name }) => name),
     scriptable: readable.filter(({ info }) => isOldRedis(info)).map(({ name }) => name),
     unreachable: namesOf(unreachable),
-    survivesRestart: servers.every(({ isServed }) => isServed),
+    survivesRestart: servers.every(({ isManaged }) => isManaged),
   };
 }
 
 /** Fences reads. Resolves to the servers that do not allow it. */
-async function fenceReads(source: Side, servers: readonly SourceServer[]): Promise<SourceServer[]> {
+async function fenceReads(source: MigrationSide, servers: readonly SourceServer[]): Promise<SourceServer[]> {
   let fenced = servers.filter(({ users }) => users !== null);
   for (const commandsFor of [saveUsers, restrictUsers]) {
     const failures = await sendToEach(source.servers, fenced, commandsFor);
@@ -189,10 +189,10 @@ export async function removeFence(context: MigrationContext, state: TargetState)
   await state.awaitReplicas();
   const all = (await context.source.inventory()).servers;
   const former = formerIn(state.first);
-  const own = all.filter((server) => !hasForeignFence(server, state.first));
-  await unfence(context, own, former);
+  const ownFenced = all.filter((server) => !hasForeignFence(server, state.first));
+  await unfence(context, ownFenced, former);
   for (const name of Object.keys(former))
-    if (!all.some((server) => server.name === name || server.isServed)) warnOfFence(context, name, former);
+    if (!all.some((server) => server.name === name || server.isManaged)) warnOfFence(context, name, former);
 }
 
 /** Removes the fence. Writes are enabled last, so that a partly fenced server still counts as fenced. */

@@ -9,14 +9,14 @@ import { currentReplica } from '../backup/taking/replica-choice.js';
 import { isNode, UNKNOWN_REPLID, type ServerState } from '../backup/taking/server-state.js';
 import { RETRY_PAUSE_MS, retrying, type MigrationContext } from './context.js';
 import { CopyGuard } from './copying/copy-guard.js';
-import { hasBacklogFor, reasonForFullCopy } from './copying/resumption.js';
+import { hasBacklogFor, reasonForFullSync } from './copying/resumption.js';
 import { ShardCopier, type Route } from './copying/shard-copier.js';
 import { SourceFeed } from './copying/source-feed.js';
 import { CopyOutdated } from './copying/stream-router.js';
 import { formatDataset, readDataset } from './datasets.js';
 import { asMigrationError, MigrationError, refuse, unavailable } from './errors.js';
-import { SourceIdentity } from './identity.js';
-import type { Shards } from './side.js';
+import { SourceIdentity } from './source-identity.js';
+import type { Shards } from './migration-side.js';
 import { expectNoKeysWithoutSlots } from './source/census.js';
 import { copyAccess } from './target/access-copy.js';
 import { BatchLink } from './target/batch-link.js';
@@ -47,7 +47,7 @@ export class MigrationFollower {
   private outdatedReason: string | null = null;
   private avoidsReplicas = false;
   /** The full resynchronizations since the target was last following. Each costs the source a snapshot. */
-  private fullCopies = 0;
+  private fullSyncCount = 0;
   private lastWarning = '';
 
   constructor(
@@ -76,7 +76,11 @@ export class MigrationFollower {
         if (error.code !== 'UNAVAILABLE' && error.code !== 'CONFLICT') throw error;
         if (error instanceof CopyOutdated) this.outdatedReason = error.message;
         else if (error.code === 'UNAVAILABLE') this.warn(error);
-        await delay(platform.timers, Math.min(RETRY_PAUSE_MS * 2 ** this.fullCopies, MAX_PAUSE_MS), signal);
+        await delay(
+          platform.timers,
+          Math.min(RETRY_PAUSE_MS * 2 ** this.fullSyncCount, MAX_PAUSE_MS),
+          signal,
+        );
       }
     }
     return 'stopped';
@@ -115,7 +119,10 @@ export class MigrationFollower {
     const { source } = context;
     const first = await source.shards();
     await guard.admit(unclaimed, first);
-    const state = await claim.take(unclaimed, new SourceIdentity(source, unclaimed).fieldsFor(first, false));
+    const state = await claim.acquire(
+      unclaimed,
+      new SourceIdentity(source, unclaimed).fieldsFor(first, false),
+    );
     // The source is read after the claim, so that no stored position is newer than its offsets.
     const shards = await source.shards();
     const isSame = await guard.admit(state, shards);
@@ -129,10 +136,10 @@ export class MigrationFollower {
     if (shards.masters.some(isShuttingDown)) unavailable('the source is shutting down');
     const dataset = formatDataset(await readDataset(source, shards));
     const origin = { dataset, ...new SourceIdentity(source, state).fieldsFor(shards, isSame) };
-    const reason = this.outdatedReason ?? reasonForFullCopy(state, shards);
+    const reason = this.outdatedReason ?? reasonForFullSync(state, shards);
     if (reason === null) {
       await claim.retentionOf(state).discard();
-      await state.inOrder((shard) => state.update(shard, origin, claim.conditions));
+      await state.forEachShardInOrder((shard) => state.update(shard, origin, claim.conditions));
       return { state, shards };
     }
     if (!this.mayCopy)
@@ -144,7 +151,7 @@ export class MigrationFollower {
     await copyAccess(context, state);
     await claim.beginCopy(state, shards, keepsFormer, origin);
     this.outdatedReason = null;
-    this.fullCopies++;
+    this.fullSyncCount++;
     Object.assign(this.progress, { keys: 0, bytes: 0, totalKeys: await source.keyCount(shards) });
     return { state, shards };
   }
@@ -234,7 +241,7 @@ export class MigrationFollower {
       const nowMs = platform.clock.monotonicMs();
       if (lagBehind(awaited.shards).every((bytes) => bytes === 0)) {
         awaited = { shards, sinceMs: nowMs };
-        [this.fullCopies, this.lastWarning, this.avoidsReplicas] = [0, '', false];
+        [this.fullSyncCount, this.lastWarning, this.avoidsReplicas] = [0, '', false];
       }
       const lagMs = Math.round(nowMs - awaited.sinceMs);
       onEvent({ event: 'following', lagBytes: lagBehind(shards).reduce((a, b) => a + b), lagMs });

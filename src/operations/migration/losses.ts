@@ -2,13 +2,13 @@
  * What a step would lose by deleting the data of one side. Each function resolves to a sentence that names the loss, or to null
  * if there is evidence that nothing is lost: the other side contains the dataset, or both have the same data.
  */
-import type { MigrationRecord } from '../../instance/migration/record.js';
-import { compareDatasets, type Comparison } from '../../replication/dataset/comparison.js';
+import type { MigrationRecord } from '../../instance/migration/migration-record.js';
+import { compareDatasets, type Comparison } from '../../replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../replication/dataset/identity.js';
 import { counted } from '../../base/text/format.js';
 import type { MigrationContext } from './context.js';
 import { datasetOfCopy, parseDataset, readDataset, UNKNOWN_DATASET } from './datasets.js';
-import type { Shards } from './side.js';
+import type { Shards } from './migration-side.js';
 import { Census } from './source/census.js';
 import { isFenced, letsScriptsWrite } from './source/fence.js';
 import type { Inventory } from './source/inventory.js';

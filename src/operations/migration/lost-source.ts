@@ -2,13 +2,13 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import { ClientConnection } from '../../client/connection.js';
 import { ClientError } from '../../client/errors.js';
-import type { MigrationRecord } from '../../instance/migration/record.js';
+import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import { BackupError } from '../backup/errors.js';
 import type { MigrationContext } from './context.js';
 import { asMigrationError, refuse } from './errors.js';
 import type { FenceOptions } from './fencing.js';
-import { recordedAddresses } from './identity.js';
-import type { Side } from './side.js';
+import { recordedAddresses } from './source-identity.js';
+import type { MigrationSide } from './migration-side.js';
 import { parseTopology } from './source/topology.js';
 import { ImportClaim } from './target/import-claim.js';
 import { fallbackRecords } from './target/retention.js';
@@ -61,7 +61,7 @@ export async function prepareWithoutSource(
       text: 'The new full copy is not complete, so the target returns to the former one, without the later writes.',
     });
   const claim = new ImportClaim(context);
-  const claimed = await claim.take(state);
+  const claimed = await claim.acquire(state);
   await claim.retentionOf(claimed).settle();
   return claimed;
 }
@@ -73,9 +73,9 @@ async function expectSilence(
   advice: string,
 ): Promise<void> {
   const states = await Promise.all(addresses.map((address) => probe(source, address)));
-  const [answering, stalled] = (['answers', 'stalled'] as const).map((state) => states.indexOf(state));
+  const [responding, stalled] = (['answers', 'stalled'] as const).map((state) => states.indexOf(state));
   const need = '--source-lost needs all servers and sentinels of the source stopped.';
-  if (answering !== -1) refuse(`${formatAddress(addresses[answering])} still answers. ${need}${advice}`);
+  if (responding !== -1) refuse(`${formatAddress(addresses[responding])} still answers. ${need}${advice}`);
   if (stalled !== -1 && !ignoresUnreachable)
     refuse(
       `${formatAddress(addresses[stalled])} accepts connections, and may only be stalled. ${need} If it is stopped, add --ignore-unreachable.`,
@@ -83,7 +83,10 @@ async function expectSilence(
 }
 
 /** Probes a source server. The kernel accepts connections for a stalled process, whereas a forwarder without a server closes them. */
-async function probe({ servers }: Side, address: HostAndPort): Promise<'answers' | 'stalled' | 'silent'> {
+async function probe(
+  { servers }: MigrationSide,
+  address: HostAndPort,
+): Promise<'answers' | 'stalled' | 'silent'> {
   try {
     await servers.pipeline(address, [['PING']]);
     return 'answers';
@@ -97,7 +100,7 @@ async function probe({ servers }: Side, address: HostAndPort): Promise<'answers'
 
 /** Whether an address accepts TCP connections. TLS is not used, because a stalled process completes no handshake. */
 function acceptsConnections(
-  { platform, timeoutMs }: Side['servers'],
+  { platform, timeoutMs }: MigrationSide['servers'],
   address: HostAndPort,
 ): Promise<boolean> {
   return new Promise((resolve) => {

@@ -4,9 +4,9 @@
  */
 import { quoteBytes } from '../../base/resp/ascii.js';
 import { subjectOf } from '../../instance/administration/changes.js';
-import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/record.js';
+import { ID_LENGTH, type MigrationRecord } from '../../instance/migration/migration-record.js';
 import { counted } from '../../base/text/format.js';
-import { rehearse, type FlushCommand } from './checking/rehearsal.js';
+import { rehearse, type FlushCommand } from './checking/rollback-dry-run.js';
 import { retrying, type MigrationContext } from './context.js';
 import { copyBack } from './copying/copy-back.js';
 import { formatDataset, readDataset } from './datasets.js';
@@ -21,11 +21,11 @@ import {
   UNDOING,
   type FenceOptions,
 } from './fencing.js';
-import { expectTwoSides, SourceIdentity } from './identity.js';
+import { expectTwoSides, SourceIdentity } from './source-identity.js';
 import { Losses } from './losses.js';
-import type { Shards } from './side.js';
+import type { Shards } from './migration-side.js';
 import { Census } from './source/census.js';
-import { fenceCommands, hasOwnFence, isFenced } from './source/fence.js';
+import { fenceCommands, hasMigrationFence, isFenced } from './source/fence.js';
 import { FunctionTransfer } from './source/functions.js';
 import type { Inventory } from './source/inventory.js';
 import { SourceSnapshots } from './source/snapshots.js';
@@ -74,11 +74,11 @@ export class Rollback {
     const state = await retrying(context, () => TargetState.read(context.target));
     const inventory = await retrying(context, () => context.source.inventory());
     const { phase, operation } = state.first;
-    await retrying(context, () => this.expectOwnSource(state, inventory));
+    await retrying(context, () => this.expectRecordedSource(state, inventory));
     if (phase === 'rolled-back') return 'unchanged';
     if (phase === 'importing') {
       // A server that was down during an undo has kept its fence.
-      const hasFence = inventory.servers.some((server) => hasOwnFence(server, state.first));
+      const hasFence = inventory.servers.some((server) => hasMigrationFence(server, state.first));
       if (operation === undefined && !hasFence) return 'unchanged';
       return (await undoCutover(context, operation ?? UNDOING)) ? 'undone' : await this.run();
     }
@@ -99,7 +99,7 @@ export class Rollback {
         counters: await writeCounters(context.target),
         flush: await rehearse(context, inventory, this.usesFence(inventory)),
       }));
-      await this.ask(state, inventory);
+      await this.promptOperator(state, inventory);
       await this.replaceData(state.first, rehearsal);
     }
     await retrying(context, () => this.release());
@@ -107,7 +107,7 @@ export class Rollback {
   }
 
   /** Refuses unless the target has a migration from this source. */
-  async expectOwnSource(state: TargetState, inventory: Inventory): Promise<void> {
+  async expectRecordedSource(state: TargetState, inventory: Inventory): Promise<void> {
     const { source, target } = this.context;
     const shards = await source.shards();
     expectTwoSides(shards, state.shards);
@@ -131,7 +131,7 @@ export class Rollback {
     return !this.options.areWritersStopped || servers.some(isFenced);
   }
 
-  private async ask(state: TargetState, inventory: Inventory): Promise<void> {
+  private async promptOperator(state: TargetState, inventory: Inventory): Promise<void> {
     const { context } = this;
     const { source, target } = context;
     const keys = await retrying(context, async () => source.keyCount(await source.shards()));
@@ -187,7 +187,7 @@ export class Rollback {
     }
     const shards = await source.shards();
     const origin = new SourceIdentity(source, state).fieldsFor(shards, true);
-    await state.inOrder((shard) =>
+    await state.forEachShardInOrder((shard) =>
       state.update(shard, { phase: 'exporting', operation, unfenced: '', ...origin }),
     );
     await state.awaitReplicas();
@@ -264,19 +264,19 @@ export class Rollback {
     await this.returnUsers(state);
     await removeFence(context, state);
     // A script cannot load functions, so they have to wait until the fence is gone.
-    const problem = await functions.apply();
+    const error = await functions.apply();
     if (functions.isNeeded)
       await (await SourceSnapshots.of(context, await context.source.inventory())).renew();
-    await state.inOrder((shard) => state.update(shard, { phase: 'rolled-back' }));
+    await state.forEachShardInOrder((shard) => state.update(shard, { phase: 'rolled-back' }));
     if (loss !== null)
       throw new MigrationError(
         'DIFFERENT',
         `${loss} It accepts writes, and may have later ones. To serve the target's data instead, stop the source and use \`vedette migrate cutover --source-lost\`.`,
       );
-    if (problem !== null)
+    if (error !== null)
       throw new MigrationError(
         'UNAPPLIED',
-        `The source has the target's keys and accepts writes, but ${problem}. FUNCTION LIST WITHCODE at the target shows the libraries to load.`,
+        `The source has the target's keys and accepts writes, but ${error}. FUNCTION LIST WITHCODE at the target shows the libraries to load.`,
       );
   }
 }

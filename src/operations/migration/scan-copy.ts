@@ -5,7 +5,7 @@ import { CopyGuard } from './copying/copy-guard.js';
 import { loadCommands } from './copying/shard-copier.js';
 import { formatDataset, readDataset } from './datasets.js';
 import { refuse, unavailable } from './errors.js';
-import { SourceIdentity } from './identity.js';
+import { SourceIdentity } from './source-identity.js';
 import { Census } from './source/census.js';
 import { KeyReader, mergedLibraries } from './source/key-reading.js';
 import { bytesOf, restoreCommands } from './source/value-reader.js';
@@ -50,7 +50,7 @@ async function copyKeys(
   await guard.expectReplaceable(unclaimed, shards);
   const keepsFormer = await guard.keepsFormer(unclaimed);
   const origin = new SourceIdentity(source, unclaimed).fieldsFor(shards, isSame);
-  const state = await claim.take(unclaimed, origin);
+  const state = await claim.acquire(unclaimed, origin);
   // A follower may have completed its copy between the checks and the claim.
   if (isCompleteCopy(state.records) !== isCompleteCopy(unclaimed.records))
     unavailable('the target has changed');
@@ -73,7 +73,7 @@ async function copyKeys(
       for (const [index, dump] of (await reader.dump(database, keys)).entries()) {
         if (dump === null) continue;
         const key = keys[index];
-        for (const words of restoreCommands(key, dump)) batches[state.shards.indexOf(key)].send(words);
+        for (const args of restoreCommands(key, dump)) batches[state.shards.indexOf(key)].send(args);
         progress.bytes += key.length + bytesOf(dump);
         progress.keys++;
       }
@@ -88,7 +88,7 @@ async function copyKeys(
   for (const text of await reader.evictionWarnings()) onEvent({ event: 'warning', text });
   const ended = { scanEnded: '1', ...(await readPosition()) };
   if (!(await Census.take(context)).isSameAs(census)) unavailable('the source has changed during the copy');
-  await state.inOrder((shard) => state.update(shard, ended, claim.conditions));
+  await state.forEachShardInOrder((shard) => state.update(shard, ended, claim.conditions));
   await claim.retentionOf(state).discard();
   onEvent({ event: 'copied', durationMs: Math.round(platform.clock.monotonicMs() - startMs), ...progress });
 }

@@ -5,7 +5,7 @@
 import { delay } from '../../base/platform/delay.js';
 import { retrying, type MigrationContext } from './context.js';
 import { unavailable } from './errors.js';
-import { expectTwoSides, SourceIdentity } from './identity.js';
+import { expectTwoSides, SourceIdentity } from './source-identity.js';
 import { Census } from './source/census.js';
 import { expectRoomToRead } from './source/eviction-watch.js';
 import { describeProblems } from './source/inventory.js';

@@ -7,14 +7,14 @@ import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from '.
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** The findings about the design of a deployment, which may be intended, and not about something that is broken. */
-const OF_DESIGN: readonly FindingCode[] = [
+const DESIGN_FINDINGS: readonly FindingCode[] = [
   ...(['no-persistence', 'small-backlog', 'even-voters', 'one-host', 'shared-machine'] as const),
   'unsynced-writes',
   ...(['majority-on-one-machine', 'majority-in-one-zone', 'no-client-password', 'stalled-command'] as const),
 ];
 
 /** The findings that are about several instances together. */
-const OF_SEVERAL: readonly FindingCode[] = ['shared-host', 'open-slot'];
+const MULTI_INSTANCE_FINDINGS: readonly FindingCode[] = ['shared-host', 'open-slot'];
 
 /** The migration that the headline shows in place of the health, unless something else is wrong. */
 export function shownMigration({ migration, health }: Status): MigrationStatus | undefined {
@@ -22,11 +22,11 @@ export function shownMigration({ migration, health }: Status): MigrationStatus |
 }
 
 /** The one cause that the headline names. If the health is `healthy`, it is a warning. */
-export function leadOf(status: Status): Cause | undefined {
+export function leadCauseOf(status: Status): Cause | undefined {
   const { causes, health } = status;
   if (shownMigration(status) !== undefined) return undefined;
   if (health !== 'healthy') return causes.find(({ severity }) => severity === health) ?? causes.at(0);
-  return causes.find(({ codes }) => codes.some((code) => !OF_DESIGN.includes(code)));
+  return causes.find(({ codes }) => codes.some((code) => !DESIGN_FINDINGS.includes(code)));
 }
 
 /** @param utcOffsetMs the reader's local time minus UTC */
@@ -34,7 +34,7 @@ export function headlineOf(status: Status, utcOffsetMs: number, maxMembers = 3):
   const { outlook, served, summary, timeMs } = status;
   const migration = shownMigration(status);
   if (migration !== undefined) return [migration.text];
-  const lead = leadOf(status);
+  const lead = leadCauseOf(status);
   if (lead === undefined) return [served === undefined ? summary : outlook];
   return [`${titleOf(lead, timeMs, utcOffsetMs, maxMembers)}.`, outlook];
 }
@@ -49,9 +49,9 @@ export interface Paragraph {
 
 /** One paragraph for each cause, starting with the headline's. Later ones omit the sentences and commands that were already shown. */
 export function paragraphsOf(status: Status, utcOffsetMs: number, maxMembers = 3): Paragraph[] {
-  const lead = leadOf(status);
-  const told = new Set(headlineOf(status, utcOffsetMs, maxMembers).flatMap(sentencesOf));
-  const isNew = (text: string): boolean => !told.has(text) && Boolean(told.add(text));
+  const lead = leadCauseOf(status);
+  const shown = new Set(headlineOf(status, utcOffsetMs, maxMembers).flatMap(sentencesOf));
+  const isNew = (text: string): boolean => !shown.has(text) && Boolean(shown.add(text));
   const causes = status.causes.toSorted((a, b) => Number(b === lead) - Number(a === lead));
   return causes.flatMap((cause) => {
     const title = cause === lead ? null : titleOf(cause, status.timeMs, utcOffsetMs, maxMembers);
@@ -100,7 +100,7 @@ export function titleOf(cause: Cause, nowMs: number, utcOffsetMs: number, maxMem
   const words = isIndefinite ? [] : title.split(/,? /);
   const isNamed = isAbsence || members.every((member) => words.includes(member));
   if (isNamed) return title;
-  const isForEach = members.length > 1 && isIndefinite && !OF_SEVERAL.includes(cause.codes[0]);
+  const isForEach = members.length > 1 && isIndefinite && !MULTI_INSTANCE_FINDINGS.includes(cause.codes[0]);
   return `${title} (${isForEach ? 'each of ' : ''}${listed(members, cause.codes[0] === 'no-answer' ? Infinity : maxMembers)})`;
 }
 

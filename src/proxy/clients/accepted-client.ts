@@ -2,20 +2,20 @@
 import { formatAddress, type HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection, ConnectionHandler, Timer } from '../../base/platform/platform.js';
-import { SHORTEST_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout.js';
+import { MIN_CLIENT_TIMEOUT_MS } from '../../base/resp/client-timeout.js';
 import { Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { Output } from '../framing/output.js';
-import { REPLY_MISMATCH } from '../own-replies.js';
+import { REPLY_MISMATCH } from '../proxy-replies.js';
 import { PacedInput, type InputOwner } from '../paced-input.js';
 import { CommandQueue } from '../state/command-queue.js';
-import { WaitTimer } from '../waits.js';
+import { LatencyTimer } from '../latencies.js';
 
 /** As Redis's `tcp-keepalive`. */
 const KEEP_ALIVE_SECONDS = 300;
 /** A client that the proxy disconnects gets this long to read its last replies, plus an allowance for each byte. */
 const LINGER_MS = 10_000;
-const SLOWEST_BYTES_PER_MS = 100;
+const MIN_BYTES_PER_MS = 100;
 /** The grace period at shutdown, because a client may send further commands before it has read its last replies and the close. */
 const STOP_GRACE_MS = 500;
 /** Commands whose effect, if any, ends with their connection. */
@@ -30,7 +30,7 @@ const SKIPPABLE: ReadonlySet<Kind> = new Set([
   Kind.Quit,
   Kind.Empty,
 ]);
-const HIGHEST_PORT = 65_535;
+const MAX_PORT = 65_535;
 /** Limits the memory for the error replies to a pipeline, which may have millions of commands. */
 const MAX_MISMATCH_ERRORS = 100_000;
 
@@ -40,10 +40,10 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   /** The client has closed its sending side. */
   hasEnded = false;
   /** The client had waited so long before closing that it has probably timed out. */
-  hasGivenUp = false;
+  hasTimedOut = false;
   protected readonly queue: CommandQueue;
   protected readonly output: Output;
-  protected readonly waits: WaitTimer;
+  protected readonly latencyTimer: LatencyTimer;
   protected isStopping = false;
   /** The proxy is stopping and has dropped input, so it must drop all further input. */
   protected dropsInput = false;
@@ -60,11 +60,11 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   ) {
     // Servers accept only client names in the form of an address, which clients of a Unix socket lack.
     this.name = connection.isLocalSocket
-      ? `[unix]:${1 + (context.counters.connections % HIGHEST_PORT)}`
+      ? `[unix]:${1 + (context.counters.connections % MAX_PORT)}`
       : formatAddress({ host: connection.remoteAddress, port: connection.remotePort });
     this.queue = new CommandQueue(context.memory, context.knobs.proxyLastQueuePosition);
     this.output = new Output(connection, context.memory);
-    this.waits = new WaitTimer(context.platform.clock, context.waits, this.queue);
+    this.latencyTimer = new LatencyTimer(context.platform.clock, context.latencies, this.queue);
     this.input = new PacedInput(context.clientInputs, connection, this);
     connection.handler = this;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
@@ -84,7 +84,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   /** Called each second: frees the memory that a burst has left, and checks the links. */
   abstract tick(): void;
 
-  abstract noteStall(server: HostAndPort, stall: StalledCommand): void;
+  abstract onStall(server: HostAndPort, stall: StalledCommand): void;
 
   /** Closes the links, and frees the memory of the subclass. */
   protected abstract releaseRoute(): void;
@@ -102,7 +102,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   onEnd(): void {
     this.input.flush();
     this.hasEnded = true;
-    this.hasGivenUp = this.waits.newestWaitMs >= SHORTEST_CLIENT_TIMEOUT_MS;
+    this.hasTimedOut = this.latencyTimer.newestLatencyMs >= MIN_CLIENT_TIMEOUT_MS;
     this.advance();
   }
 
@@ -122,7 +122,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   }
 
   /** Detaches the connection and the waiting commands of a client that has not reached a server. Returns null if it had to be closed. */
-  surrender(): { readonly connection: Connection; readonly input: Buffer } | null {
+  detach(): { readonly connection: Connection; readonly input: Buffer } | null {
     const { queue, connection } = this;
     this.input.flush();
     if (this.isClosed || this.hasEnded || queue.hasSettled || queue.sent > queue.head) {
@@ -146,7 +146,7 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
     this.countUnread(bufferedBytes);
     // Without this timeout a client that never reads would count against `maxClients` forever.
     if (bufferedBytes > 0 && !this.hasEnded && !this.isStopping) {
-      const delayMs = LINGER_MS + Math.ceil(bufferedBytes / SLOWEST_BYTES_PER_MS);
+      const delayMs = LINGER_MS + Math.ceil(bufferedBytes / MIN_BYTES_PER_MS);
       this.linger = this.context.platform.timers.after(delayMs, () => this.destroy());
     }
     this.connection.end(this.isStopping ? STOP_GRACE_MS : 0);
@@ -178,20 +178,20 @@ export abstract class AcceptedClient implements ConnectionHandler, InputOwner {
   /** Whether the client has timed out, and none of its commands has an effect. An overloaded server skips them if the client is closed. */
   protected get hasAbandonedReads(): boolean {
     const { queue } = this;
-    if (!this.hasGivenUp) return false;
+    if (!this.hasTimedOut) return false;
     for (let number = queue.head; number < queue.tail; number++)
       if (!SKIPPABLE.has(queue.kindOf(number))) return false;
     return true;
   }
 
-  protected takeCommands(chunk: Buffer): void {
+  protected processCommands(chunk: Buffer): void {
     const { queue } = this;
     const { tail } = queue;
     queue.append(chunk);
-    if (queue.hasPartial && !exceedsLimits(this.context, queue.neededBytes)) queue.expectRest();
+    if (queue.hasPartial && !exceedsLimits(this.context, queue.neededBytes)) queue.reserveArgument();
     if (queue.tail === tail) return;
     this.context.counters.commands += queue.tail - tail;
-    this.waits.noteArrival();
+    this.latencyTimer.onCommandsArrived();
   }
 
   protected setPaused(isPaused: boolean): void {

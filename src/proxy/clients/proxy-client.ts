@@ -8,17 +8,17 @@ import type { HostAndPort } from '../../client/address.js';
 import type { StalledCommand } from '../../failover/stalled-command.js';
 import type { Connection } from '../../base/platform/platform.js';
 import { Kind, kindWithoutArguments } from '../commands/kinds.js';
-import { RefusalJudge } from '../commands/refusals.js';
+import { RefusalClassifier } from '../commands/refusals.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { AcknowledgedWrites } from '../in-flight/acknowledged-writes.js';
-import type { Leg } from '../links/leg.js';
+import type { ActiveLink } from '../links/active-link.js';
 import { Upstream, type UpstreamOwner } from '../links/upstream.js';
-import { MessagePlace } from '../messages/message-place.js';
-import { errorReply, READ_ONLY_PORT } from '../own-replies.js';
+import { MessagePosition } from '../messages/message-position.js';
+import { errorReply, READ_ONLY_PORT } from '../proxy-replies.js';
 import type { Route } from '../servers/route.js';
 import { ClientReplies } from '../state/client-replies.js';
 import { ConnectionState } from '../state/connection-state.js';
-import { isOverLimit, type Conversation } from '../state/conversation.js';
+import { isOverLimit, type ClientContext } from '../state/client-context.js';
 import { StateRecorder } from '../state/state-recorder.js';
 import { TrackingPeer } from '../state/tracking.js';
 import { AcceptedClient } from './accepted-client.js';
@@ -34,7 +34,7 @@ const STUCK_TICKS = 2;
 const READ_AHEAD_BYTES = 256 * 1024;
 
 export class ProxyClient extends AcceptedClient implements UpstreamOwner {
-  private readonly conversation: Conversation;
+  private readonly clientContext: ClientContext;
   private readonly upstream: Upstream;
   private slowTicks = 0;
   /** The input since the link was last drained. */
@@ -51,7 +51,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const { queue, name } = this;
     const state = new ConnectionState();
     // Only the master port tracks a message position, because a replica delivers messages that a failover may undo.
-    if (!route.isReadOnly) state.place = new MessagePlace();
+    if (!route.isReadOnly) state.messagePosition = new MessagePosition();
     const peer = new TrackingPeer(context.clientsById, state, {
       push: (message) => replies.push(message),
       onReceiverLost: () => {
@@ -64,8 +64,8 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       this.hasEnded = true;
       this.close();
     });
-    const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
-    this.conversation = {
+    const refusals = new RefusalClassifier((digest) => context.scripts.find(digest, context.platform.hash));
+    this.clientContext = {
       context,
       route,
       name,
@@ -78,7 +78,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
       writes: new AcknowledgedWrites(),
       lane: null,
     };
-    this.upstream = new Upstream(this.conversation, this);
+    this.upstream = new Upstream(this.clientContext, this);
   }
 
   onInput(chunk: Buffer): void {
@@ -86,11 +86,11 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const { queue, upstream } = this;
     this.readAheadBytes += chunk.length;
     if (upstream.phase === 'tunnel') {
-      upstream.leg?.link.writer.continueTunnel(chunk);
+      upstream.activeLink?.link.writer.continueTunnel(chunk);
     } else if (this.isStopping && (this.dropsInput || !(queue.hasPartial || this.isInTransaction))) {
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
-      this.takeCommands(chunk);
+      this.processCommands(chunk);
     }
     this.advance();
   }
@@ -113,7 +113,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     if (this.isClosed) return;
     const isFull = upstream.phase !== 'tunnel' && this.applyLimits();
     this.output.flush();
-    this.waits.noteReplies();
+    this.latencyTimer.onRepliesSent();
     if (this.hasEnded || this.isStopping || queue.protocolError !== null) this.closeIfDone();
     if (!this.isClosed) this.applyBackPressure(isFull);
   }
@@ -123,22 +123,25 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     if (this.isSlow) this.slowTicks++;
     this.queue.trim();
     this.output.trim();
-    if (this.queue.takeUploadProgress()) this.upstream.usableLeg?.sender.ping();
+    if (this.queue.takeUploadProgress()) this.upstream.usableLink?.sender.ping();
     this.upstream.tick();
-    if (this.upstream.leg?.watch.isQueued === true && this.hasAbandonedReads) this.close();
+    if (this.upstream.activeLink?.watch.isQueued === true && this.hasAbandonedReads) this.close();
     this.advance();
   }
 
-  noteStall(server: HostAndPort, stall: StalledCommand): void {
-    this.upstream.leg?.noteStall(server, stall);
+  onStall(server: HostAndPort, stall: StalledCommand): void {
+    this.upstream.activeLink?.onStall(server, stall);
   }
 
   private get isOverLimit(): boolean {
-    return isOverLimit(this.conversation);
+    return isOverLimit(this.clientContext);
   }
 
   private get isInTransaction(): boolean {
-    return this.conversation.state.transaction !== null || this.upstream.leg?.sender.isInTransaction === true;
+    return (
+      this.clientContext.state.transaction !== null ||
+      this.upstream.activeLink?.sender.isInTransaction === true
+    );
   }
 
   /** Returns true if the client must wait before it sends more. */
@@ -147,22 +150,22 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
     const limitBytes = context.settings.maxClientBytes;
     if (queue.hasSettled && queue.isEmpty) queue.dropPartial();
     if (queue.neededBytes > context.knobs.proxyGuaranteedBytes && queue.isEmpty)
-      upstream.usableLeg?.checkLogin();
+      upstream.usableLink?.checkLogin();
     if (queue.neededBytes <= limitBytes && !this.isOverLimit) return queue.entryBytes > MAX_ENTRY_BYTES;
     if (queue.isEmpty && queue.hasSettled) return false;
     if (upstream.hasNoServer) {
       upstream.giveUp(`before the commands that wait had reached the proxy's limit of memory`);
       return false;
     }
-    const leg = upstream.usableLeg;
-    if (leg === null || !this.isOverLimit) return this.isOverLimit;
+    const activeLink = upstream.usableLink;
+    if (activeLink === null || !this.isOverLimit) return this.isOverLimit;
     // Many clients send an entire pipeline before they read. Such a client would never read its replies if it had to wait.
-    if (queue.isEmpty || this.isSlow) this.forget(leg);
+    if (queue.isEmpty || this.isSlow) this.forget(activeLink);
     return this.isOverLimit && !queue.isEmpty && !(this.isSlow && queue.sent === queue.tail);
   }
 
   /** Frees the commands that were sent, and streams a command that is too large to keep. */
-  private forget({ sender }: Leg): void {
+  private forget({ sender }: ActiveLink): void {
     const { queue } = this;
     queue.forgetSent();
     if (!this.isOverLimit || queue.sent < queue.tail || sender.blockedKind !== null) return;
@@ -178,15 +181,15 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
 
   private applyBackPressure(isFull: boolean): void {
     const { connection, upstream, context } = this;
-    const { phase, leg } = upstream;
+    const { phase, activeLink } = upstream;
     const unreadBytes = connection.bufferedBytes;
     if (unreadBytes !== this.unreadBytes) this.countUnread(unreadBytes);
     const hasTooMuch = unreadBytes > 0 && exceedsLimits(context, unreadBytes);
     // Keep reading from a server that is being left, to get its replies while they are available.
     const isDraining = unreadBytes > 0 && (phase === 'holding' || phase === 'leaving');
     const mayPause = isDraining ? hasTooMuch : unreadBytes > 0 && phase !== 'preparing';
-    leg?.link.setPaused(mayPause && !(isFull && this.mustReadAhead));
-    const unsentBytes = leg === null ? 0 : leg.link.bufferedBytes;
+    activeLink?.link.setPaused(mayPause && !(isFull && this.mustReadAhead));
+    const unsentBytes = activeLink === null ? 0 : activeLink.link.bufferedBytes;
     if (unsentBytes === 0) this.readAheadBytes = 0;
     const isBackedUp = this.readAheadBytes > READ_AHEAD_BYTES || exceedsLimits(context, unsentBytes);
     this.setPaused(isFull || isBackedUp || (hasTooMuch && this.queue.isEmpty));
@@ -203,13 +206,14 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
 
   private closeIfDone(): void {
     const { queue, upstream } = this;
-    const { leg } = upstream;
-    const isIdle = queue.isEmpty && leg?.link.isStreaming !== true;
-    const isBlocked = leg !== null && leg.sender.blockedKind !== null && queue.head + 1 === queue.sent;
+    const { activeLink } = upstream;
+    const isIdle = queue.isEmpty && activeLink?.link.isStreaming !== true;
+    const isBlocked =
+      activeLink !== null && activeLink.sender.blockedKind !== null && queue.head + 1 === queue.sent;
     // Like a server, the proxy treats a client that has closed its side as gone, so that a blocked command does not pop an element for it.
     const isGone = this.hasEnded && (isIdle || isBlocked || upstream.hasNoServer);
     const expectsMore =
-      !this.dropsInput && (queue.hasPartial || this.conversation.state.transaction !== null);
+      !this.dropsInput && (queue.hasPartial || this.clientContext.state.transaction !== null);
     if (queue.protocolError !== null && isIdle)
       this.close(errorReply(`ERR Protocol error: ${queue.protocolError}`));
     else if (isGone || (this.isStopping && isIdle && !expectsMore)) this.close();
@@ -217,7 +221,7 @@ export class ProxyClient extends AcceptedClient implements UpstreamOwner {
 
   protected releaseRoute(): void {
     this.upstream.close();
-    this.conversation.state.endTransaction();
-    this.conversation.peer.close();
+    this.clientContext.state.endTransaction();
+    this.clientContext.peer.close();
   }
 }

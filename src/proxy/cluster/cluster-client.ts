@@ -11,20 +11,20 @@ import { AcceptedClient } from '../clients/accepted-client.js';
 import { endsTransaction, Kind } from '../commands/kinds.js';
 import { exceedsLimits, type ProxyContext } from '../context.js';
 import { ReplyType } from '../framing/reply-scanner.js';
-import { errorReply } from '../own-replies.js';
-import type { Routing } from './commands/job.js';
+import { errorReply } from '../proxy-replies.js';
+import type { RoutingContext } from './commands/job.js';
 import { withHint } from './commands/replies.js';
 import type { Lane, LaneOwner } from './lanes/lane.js';
 import { Lanes } from './lanes/lanes.js';
 import type { ShardMap } from './map/shard-map.js';
 import { Dispatcher } from './order/dispatcher.js';
-import type { Part } from './order/part.js';
+import type { Part } from './order/command-part.js';
 import type { Redirection } from './order/redirections.js';
 import { ReplyOrder } from './order/reply-order.js';
 import { Router } from './router.js';
 import type { VisibleIds } from './visible-ids.js';
 
-export class ClusterClient extends AcceptedClient implements LaneOwner, Routing {
+export class ClusterClient extends AcceptedClient implements LaneOwner, RoutingContext {
   readonly id: number;
   readonly lanes: Lanes;
   readonly replies: ReplyOrder;
@@ -34,7 +34,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   private hasPausedLanes = false;
   private isAdvancing = false;
   /** A reply may have unblocked further commands. */
-  private hasNews = false;
+  private mayHaveWork = false;
   /** Since when the client has been paused without reading any reply. */
   private stuckSinceMs: number | null = null;
   /** The oversized command whose reply releases this client's turn in {@link OversizedCommands}; null if it has no turn. */
@@ -64,7 +64,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   }
 
   get hasFeeds(): boolean {
-    return this.router.listening.hasFeeds;
+    return this.router.pushes.hasFeeds;
   }
 
   abandon(reason: string): void {
@@ -79,8 +79,8 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
       this.dropsInput = true;
     } else if (queue.protocolError === null) {
       const { tail } = queue;
-      this.takeCommands(chunk);
-      if (queue.head === tail) this.replies.notePipeline();
+      this.processCommands(chunk);
+      if (queue.head === tail) this.replies.markPipeline();
     }
     this.advance();
   }
@@ -91,8 +91,8 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
       this.wake(lane);
     }
     if (this.isClosed) return;
-    this.dispatcher.review();
-    this.router.listening.review();
+    this.dispatcher.reconcile();
+    this.router.pushes.reconcile();
     this.advance();
   }
 
@@ -104,11 +104,11 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
   }
 
   advance(): void {
-    this.hasNews = true;
+    this.mayHaveWork = true;
     if (this.isAdvancing) return;
     this.isAdvancing = true;
-    while (this.hasNews && !this.isClosed) {
-      this.hasNews = false;
+    while (this.mayHaveWork && !this.isClosed) {
+      this.mayHaveWork = false;
       this.router.advance();
       this.lanes.work();
     }
@@ -116,7 +116,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     if (this.isClosed) return;
     const { queue } = this;
     this.replies.flush();
-    this.waits.noteReplies();
+    this.latencyTimer.onRepliesSent();
     const mustWait = !this.admitsInput();
     if (this.hasEnded || this.isStopping || queue.protocolError !== null) this.closeIfDone();
     if (!this.isClosed) this.applyBackPressure(mustWait);
@@ -127,62 +127,62 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     this.queue.trim();
     this.output.trim();
     this.replies.trim();
-    if (this.queue.takeUploadProgress()) this.lanes.latest?.upstream.usableLeg?.sender.ping();
+    if (this.queue.takeUploadProgress()) this.lanes.latest?.upstream.usableLink?.sender.ping();
     for (const lane of this.lanes.all) lane.tick();
     if (
       this.hasAbandonedReads &&
-      this.lanes.all.some(({ upstream }) => upstream.leg?.watch.isQueued === true)
+      this.lanes.all.some(({ upstream }) => upstream.activeLink?.watch.isQueued === true)
     )
       this.close();
     if (this.isClosed) return;
-    this.dispatcher.review();
+    this.dispatcher.reconcile();
     this.router.tick();
     this.advance();
     this.closeIfStuck();
     this.endOverdueUpload();
   }
 
-  noteStall(server: HostAndPort, stall: StalledCommand): void {
-    for (const { upstream } of this.lanes.all) upstream.leg?.noteStall(server, stall);
+  onStall(server: HostAndPort, stall: StalledCommand): void {
+    for (const { upstream } of this.lanes.all) upstream.activeLink?.onStall(server, stall);
   }
 
   // The following methods are the events of the lanes.
 
   onReply(part: Part, bytes: Buffer, start: number, end: number): void {
-    this.hasNews = true;
-    this.dispatcher.onAnswered();
+    this.mayHaveWork = true;
+    this.dispatcher.onReplied();
     if ((bytes[start] as ReplyType) !== ReplyType.Error) this.replies.reply(part.number, bytes, start, end);
     else this.replies.reply(part.number, withHint(bytes.subarray(start, end)));
   }
 
-  onErrandDone(part: Part, lane: Lane, replies: readonly Buffer[]): void {
-    this.hasNews = true;
-    this.dispatcher.onAnswered();
-    part.errand?.onReplies(replies, lane);
+  onSubrequestDone(part: Part, lane: Lane, replies: readonly Buffer[]): void {
+    this.mayHaveWork = true;
+    this.dispatcher.onReplied();
+    part.subrequest?.onReplies(replies, lane);
   }
 
   onRedirected(part: Part, lane: Lane, redirection: Redirection): void {
-    this.hasNews = true;
+    this.mayHaveWork = true;
     this.dispatcher.onRedirected(part, lane, redirection);
   }
 
   onMessage(lane: Lane, bytes: Buffer): void {
-    this.hasNews = true;
-    this.router.listening.onMessage(lane, bytes);
+    this.mayHaveWork = true;
+    this.router.pushes.onMessage(lane, bytes);
   }
 
   onShardChannelsLost(): void {
-    this.router.listening.needsRepair = true;
+    this.router.pushes.needsRepair = true;
   }
 
   onShardFull(lane: Lane, error: Buffer): void {
-    this.hasNews = true;
+    this.mayHaveWork = true;
     if (!this.dispatcher.leavesFullShard(lane)) this.close(error);
   }
 
-  evades(part: Part, lane: Lane): boolean {
-    this.hasNews = true;
-    return this.dispatcher.evades(part, lane);
+  reroutes(part: Part, lane: Lane): boolean {
+    this.mayHaveWork = true;
+    return this.dispatcher.reroutes(part, lane);
   }
 
   wake(lane: Lane): void {
@@ -259,7 +259,7 @@ export class ClusterClient extends AcceptedClient implements LaneOwner, Routing 
     for (const { upstream, awaitedNumber } of this.lanes.all) {
       const isEarly = holdsTooMuch && awaitedNumber > queue.head;
       const isPaused = upstream.phase === 'ready' && (isEarly || (unreadBytes > 0 && !mustRead));
-      upstream.leg?.link.setPaused(isPaused);
+      upstream.activeLink?.link.setPaused(isPaused);
       this.hasPausedLanes ||= isPaused;
     }
   }

@@ -5,15 +5,15 @@
 import type { Platform } from '../../base/platform/platform.js';
 
 /** The largest value, with room for the other arguments. */
-const LARGEST_COMMAND_BYTES = 513 * 1024 * 1024;
+const MAX_COMMAND_BYTES = 513 * 1024 * 1024;
 /**
  * The share of the memory limit that one command may use. The proxy holds several copies of it, and may share its memory with a server that
  * holds more.
  */
 const MEMORY_SHARE = 1 / 16;
 
-export function largestCommandBytes(memoryLimitBytes: number): number {
-  return Math.min(LARGEST_COMMAND_BYTES, memoryLimitBytes * MEMORY_SHARE);
+export function commandLimitBytes(memoryLimitBytes: number): number {
+  return Math.min(MAX_COMMAND_BYTES, memoryLimitBytes * MEMORY_SHARE);
 }
 
 interface Sender {

@@ -5,30 +5,30 @@ import { toLowerAscii } from '../../base/resp/ascii.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
 import { replyModeIn, type ReplyMode } from '../commands/reply-mode.js';
 import { streamEndsIn } from '../commands/stream-ends.js';
-import { textOfWord, wordsOf, type Word } from '../framing/command-scanner.js';
-import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../own-replies.js';
+import { textOfArgument, rawArgumentsOf, type Argument } from '../framing/command-scanner.js';
+import { encodeReply, errorReply, NO_REPLY, OK, RESERVED_COMMAND } from '../proxy-replies.js';
 import type { CommandQueue } from '../state/command-queue.js';
 import { ALL_SHARDS, type Handler } from './commands/all-shards.js';
 import { CONNECTIONS } from './commands/connections.js';
-import { changeIdentity, changeTracking } from './commands/identity.js';
-import { Job, NO_COMMAND, type Routing } from './commands/job.js';
+import { changeIdentity, changeTracking } from './commands/connection-settings.js';
+import { Job, NO_COMMAND, type RoutingContext } from './commands/job.js';
 import {
   isScript,
   NO_SLOT,
   routedArguments,
-  routedWordCount,
+  routedArgumentCount,
   slotOf,
   slotOfPlainCommand,
 } from './commands/keys.js';
-import { Listening } from './commands/listening.js';
+import { PushForwarder } from './commands/push-forwarder.js';
 import { aggregate, bulk, needsOneNode, NO_CLUSTER, notInTransaction } from './commands/replies.js';
 import { scan } from './commands/scan.js';
-import { screenScript } from './commands/script-screen.js';
+import { validateScript } from './commands/script-validation.js';
 import { sendSplit } from './commands/splitting.js';
 import { readFromEnds } from './commands/stream-ends.js';
 import { Transactions } from './commands/transactions.js';
 import type { Lane } from './lanes/lane.js';
-import { ANY_SHARD, Company, MESSAGE_SHARD, Part } from './order/part.js';
+import { ANY_SHARD, ConcurrencyClass, MESSAGE_SHARD, Part } from './order/command-part.js';
 
 const CONTAINERS: ReadonlySet<string> = new Set(
   'client script function config memory slowlog commandlog latency module acl pubsub'.split(' '),
@@ -50,7 +50,7 @@ const RESET = encodeReply('+RESET');
 interface Command {
   readonly number: number;
   /** The command's first arguments, at most {@link routedArgumentCount}. */
-  readonly words: readonly Word[];
+  readonly rawArgs: readonly Argument[];
   /** The arguments as strings; see {@link routedArguments}. */
   readonly args: readonly string[];
   readonly kind: Kind;
@@ -61,7 +61,7 @@ interface Command {
 
 export class Router {
   readonly transactions: Transactions;
-  readonly listening: Listening;
+  readonly pushes: PushForwarder;
   private hasJob = false;
   private hasCheckedLogin = false;
   private replyMode: ReplyMode = 'on';
@@ -69,41 +69,41 @@ export class Router {
   private isPlain = true;
 
   constructor(
-    private readonly routing: Routing,
+    private readonly routing: RoutingContext,
     private readonly queue: CommandQueue,
   ) {
     this.transactions = new Transactions(routing);
-    this.listening = new Listening(routing);
+    this.pushes = new PushForwarder(routing);
   }
 
   /** Routes the commands that can be sent now. */
   advance(): void {
-    const { queue, routing, listening } = this;
+    const { queue, routing, pushes } = this;
     const { dispatcher } = routing;
     const { proxyGuaranteedBytes } = routing.context.knobs;
-    listening.advance();
+    pushes.advance();
     if (routing.isClosed) return;
     for (dispatcher.pump(); !this.hasJob && dispatcher.isFlowing && !routing.isClosed; dispatcher.pump()) {
       const number = queue.sent;
-      if (listening.needsRepair && dispatcher.isIdle)
-        this.start(NO_COMMAND, [], Kind.Other, (job) => listening.repair(job, NO_REPLY));
+      if (pushes.needsRepair && dispatcher.isIdle)
+        this.start(NO_COMMAND, [], Kind.Other, (job) => pushes.repair(job, NO_REPLY));
       else if (queue.isEmpty && queue.neededBytes > proxyGuaranteedBytes && this.mayLackLogin)
         this.checkLogin();
-      else if (number === queue.tail) return this.transactions.answerQueued();
-      else if (listening.needsRepair || !(this.takePlain(number) || this.take(number))) return;
+      else if (number === queue.tail) return this.transactions.replyQueued();
+      else if (pushes.needsRepair || !(this.routePlain(number) || this.route(number))) return;
     }
   }
 
   /** Called each second to close unused lanes. A library's connection setup may have gone to a shard whose keys the client never uses. */
   tick(): void {
     const { lanes, dispatcher } = this.routing;
-    this.listening.tick();
+    this.pushes.tick();
     if (!this.hasJob && dispatcher.isFlowing && lanes.all.length > 1) this.closeUnused([]);
   }
 
   onLaneClosed(lane: Lane): void {
     this.transactions.onLaneClosed(lane);
-    this.listening.onLaneClosed(lane);
+    this.pushes.onLaneClosed(lane);
   }
 
   private get mayLackLogin(): boolean {
@@ -113,7 +113,7 @@ export class Router {
   private checkLogin(): void {
     this.hasCheckedLogin = true;
     this.start(NO_COMMAND, ['PING'], Kind.Read, (job) =>
-      job.askOne(ANY_SHARD, true, ({ reply }) => {
+      job.requestOne(ANY_SHARD, true, ({ reply }) => {
         this.queue.refuseWithoutLogin(reply);
         job.end(NO_REPLY);
       }),
@@ -121,27 +121,29 @@ export class Router {
   }
 
   /** The hot path: routes a plain read or write. */
-  private takePlain(number: number): boolean {
+  private routePlain(number: number): boolean {
     const { queue } = this;
     if (!this.isPlain || queue.kindOf(number) > Kind.Write) return false;
     const slot = slotOfPlainCommand(queue.buffer, queue.offsetOf(number));
     if (slot === NO_SLOT) return false;
     queue.skip();
-    this.routing.dispatcher.submit(new Part(number, slot, Company.Slots, null));
+    this.routing.dispatcher.submit(new Part(number, slot, ConcurrencyClass.Slots, null));
     return true;
   }
 
   /** Returns false if the command has to wait for the replies to the earlier ones. */
-  private take(number: number): boolean {
+  private route(number: number): boolean {
     const { queue, transactions, routing } = this;
     const kind = queue.kindOf(number);
     const minViewBytes = routing.context.memory.pool?.minSharedBytes ?? Infinity;
-    const words =
-      kind === Kind.Empty ? [''] : wordsOf(queue.bytesOf(number), routedWordCount(kind), minViewBytes);
-    const name = toLowerAscii(textOfWord(words[0]));
-    const args = routedArguments(name, words, kind);
+    const rawArgs =
+      kind === Kind.Empty
+        ? ['']
+        : rawArgumentsOf(queue.bytesOf(number), routedArgumentCount(kind), minViewBytes);
+    const name = toLowerAscii(textOfArgument(rawArgs[0]));
+    const args = routedArguments(name, rawArgs, kind);
     const fullName = CONTAINERS.has(name) && args.length > 1 ? `${name}|${toLowerAscii(args[1])}` : name;
-    const command = { number, words, args, kind, name, fullName };
+    const command = { number, rawArgs, args, kind, name, fullName };
     const refusal = this.refusalOf(command);
     const handler = refusal === null ? this.handlerOf(command) : undefined;
     const isQueued = transactions.isOpen && kind !== Kind.Quit && kind !== Kind.Reset && kind !== Kind.Http;
@@ -150,20 +152,20 @@ export class Router {
     queue.skip();
     if (kind !== Kind.Empty) this.followReplyMode(command, refusal === null && !isQueued);
     if (kind === Kind.Empty) routing.replies.reply(number, NO_REPLY);
-    else if (isQueued) this.takeInTransaction(command, refusal ?? (handler && notInTransaction(fullName)));
+    else if (isQueued) this.routeInTransaction(command, refusal ?? (handler && notInTransaction(fullName)));
     else if (refusal !== null) routing.replies.reply(number, refusal);
     else if (handler !== undefined) this.start(number, args, kind, handler);
-    else this.takeOrdinary(command);
-    this.noteState();
+    else this.routeOrdinary(command);
+    this.updateState();
     return true;
   }
 
-  private noteState(): void {
+  private updateState(): void {
     this.isPlain = !this.transactions.isOpen && this.replyMode === 'on' && !this.isOnlySubscriber;
   }
 
   private get isOnlySubscriber(): boolean {
-    return this.listening.isSubscribed && this.routing.lanes.identity.protocol === 2;
+    return this.pushes.isSubscribed && this.routing.lanes.identity.protocol === 2;
   }
 
   /** The error for a command that the proxy refuses without contacting a server; null otherwise. */
@@ -178,14 +180,14 @@ export class Router {
     if (CLUSTER_COMMANDS.has(name)) return NO_CLUSTER;
     if (NODE_COMMANDS.has(fullName)) return needsOneNode(fullName);
     if (isScript(name))
-      return screenScript(this.routing, name, this.queue.bytesOf(number), slotOf(name, args));
+      return validateScript(this.routing, name, this.queue.bytesOf(number), slotOf(name, args));
     return kind === Kind.Select && args.length === 2 && /^-?[1-9][0-9]{0,8}$/.test(args[1])
       ? NO_DATABASE
       : null;
   }
 
   private handlerOf({ args, kind, name, fullName }: Command): Handler | undefined {
-    const { transactions, listening, routing } = this;
+    const { transactions, pushes, routing } = this;
     switch (kind) {
       case Kind.Login:
         return (job) => {
@@ -195,11 +197,11 @@ export class Router {
       case Kind.Setting:
         return (job) => changeIdentity(job, (reply) => job.end(reply));
       case Kind.Tracking:
-        return (job) => changeTracking(job, (reply) => listening.repair(job, reply));
+        return (job) => changeTracking(job, (reply) => pushes.repair(job, reply));
       case Kind.Subscription:
-        return (job) => listening.change(job);
+        return (job) => pushes.change(job);
       case Kind.Monitor:
-        return (job) => listening.monitor(job);
+        return (job) => pushes.monitor(job);
       case Kind.BlockingRead:
         return transactions.isOpen || streamEndsIn(args).length === 0
           ? undefined
@@ -215,7 +217,7 @@ export class Router {
       case Kind.Quit:
       case Kind.Http:
         return (job) => {
-          transactions.answerQueued();
+          transactions.replyQueued();
           job.end(kind === Kind.Quit ? OK : NO_REPLY);
           routing.close();
         };
@@ -229,7 +231,7 @@ export class Router {
     const lanesBefore = this.routing.lanes.all;
     const onEnd = (): void => {
       this.hasJob = false;
-      this.noteState();
+      this.updateState();
       this.closeUnused(lanesBefore);
     };
     handler(new Job(this.routing, number, args, kind, onEnd));
@@ -239,12 +241,12 @@ export class Router {
   private closeUnused(lanesBefore: readonly Lane[]): void {
     const { lanes } = this.routing;
     for (const lane of lanes.all) {
-      const isNeeded = lane.isUsed || lane.lossCountAtWrite !== null || this.listening.needs(lane);
+      const isNeeded = lane.isUsed || lane.lossCountAtWrite !== null || this.pushes.needs(lane);
       if (!isNeeded && lane.isEmpty && lanes.all.length > 1 && !lanesBefore.includes(lane)) lanes.close(lane);
     }
   }
 
-  private takeOrdinary({ number, words, args, kind, name }: Command): void {
+  private routeOrdinary({ number, rawArgs, args, kind, name }: Command): void {
     const { routing, transactions } = this;
     const { replies, lanes, dispatcher } = routing;
     if (kind === Kind.Multi) return transactions.begin(number);
@@ -255,23 +257,29 @@ export class Router {
       kind === Kind.Caching && lanes.choosesCaching && /^(?:yes|no)$/i.test(args.slice(2).join());
     if (choosesCaching || (kind === Kind.ReplyMode && replyModeIn(args) !== undefined))
       return replies.reply(number, OK);
-    if (routing.context.settings.splitCommands !== false && sendSplit(routing, number, name, words, kind))
+    if (routing.context.settings.splitCommands !== false && sendSplit(routing, number, name, rawArgs, kind))
       return;
     const slot = slotOf(name, args);
     let part: Part;
-    if (name === 'publish') part = new Part(number, MESSAGE_SHARD, Company.Messages, null);
+    if (name === 'publish') part = new Part(number, MESSAGE_SHARD, ConcurrencyClass.Messages, null);
     else if (slot !== NO_SLOT)
-      part = new Part(number, slot, isBlocking(kind) ? Company.None : Company.Slots, null);
-    else if (isScript(name)) part = new Part(number, MESSAGE_SHARD, Company.None, null);
+      part = new Part(number, slot, isBlocking(kind) ? ConcurrencyClass.None : ConcurrencyClass.Slots, null);
+    else if (isScript(name)) part = new Part(number, MESSAGE_SHARD, ConcurrencyClass.None, null);
     // An unknown command may have keys. In that case the node replies with a redirection to their slot.
-    else part = new Part(number, ANY_SHARD, kind === Kind.Read ? Company.Slots : Company.None, null);
+    else
+      part = new Part(
+        number,
+        ANY_SHARD,
+        kind === Kind.Read ? ConcurrencyClass.Slots : ConcurrencyClass.None,
+        null,
+      );
     part.isMovable = part.slot === ANY_SHARD && kind !== Kind.Other && kind !== Kind.Write;
     part.callsScript = isScript(name);
     dispatcher.submit(part);
   }
 
   /** @param refusal the error, if the command cannot be queued */
-  private takeInTransaction(
+  private routeInTransaction(
     { number, args, kind, name, fullName }: Command,
     refusal: Buffer | undefined,
   ): void {
@@ -302,13 +310,13 @@ export class Router {
 
   /** Handles RESET by closing the lanes, because new lanes start without any connection state. */
   private reset(job: Job): void {
-    const { transactions, listening } = this;
+    const { transactions, pushes } = this;
     const { lanes } = this.routing;
-    transactions.answerQueued();
+    transactions.replyQueued();
     transactions.free();
     transactions.unwatch();
     transactions.isPermitted = false;
-    listening.reset();
+    pushes.reset();
     lanes.reset();
     job.end(RESET);
   }

@@ -15,7 +15,7 @@ export type Refusal = 'demoted' | 'not yet';
 const DISCARDED = /^(?:-(?:EXECABORT Transaction discarded because of: -?)?|![0-9]+\r\n)/;
 const DEMOTED =
   /^(?:READONLY (?:You can't write against a read only|Can not run script with write flag on readonly) |REDIRECT |MASTERDOWN Link with MASTER is down|NOTLEADING This server is not the master any more|UNBLOCKED force unblock from blocking operation, instance state changed)/;
-const NOT_YET =
+const TEMPORARY_ERRORS =
   /^(?:LOADING (?:\w+ is loading the dataset in memory|This member has not got )|NOTLEADING This server cannot |NOREPLICAS Not enough (?:good )?replicas to |MISCONF (?:Errors writing|An fsync|\w+ is configured))/;
 const READ_ONLY_SCRIPT = /^(?:evalsha|fcall)_ro$/i;
 
@@ -26,7 +26,7 @@ export function refusalOf(reply: Buffer): Refusal | null {
   if (prefix === null) return null;
   const reason = text.slice(prefix[0].length);
   if (DEMOTED.test(reason)) return 'demoted';
-  return NOT_YET.test(reason) ? 'not yet' : null;
+  return TEMPORARY_ERRORS.test(reason) ? 'not yet' : null;
 }
 
 /**
@@ -76,7 +76,7 @@ export function isScriptCall(kind: Kind, command: Buffer): boolean {
  * Decides whether an error proves that its command has had no effect. A script may publish before its first write is refused, and may
  * return any text as its own error. So its error counts only if the master has marked it, or if the script can do neither.
  */
-export class RefusalJudge {
+export class RefusalClassifier {
   /** @param sourceOf the source of a script by its digest; null if it is not known */
   constructor(private readonly sourceOf: (digest: string) => string | null) {}
 

@@ -19,12 +19,12 @@ interface StreamEnd {
   readonly idIndex: number;
 }
 
-export interface EndQuestion {
+export interface StreamEndRequest {
   readonly key: string;
   readonly args: readonly string[];
 }
 
-export interface EndAsker {
+export interface StreamEndRequester {
   /**
    * A Vedette server is queried with XREAD, which needs no further permission. Redis 7.0 lacks its `+`, and 7.4 may hide the last entry.
    */
@@ -32,12 +32,12 @@ export interface EndAsker {
   /** How long the command has been waiting for its turn at a server; 0 if only the server decides its position. */
   waitedMs(): number;
   /** Sends each request to the server of its key. Does not call back if the command has failed. */
-  ask(questions: readonly EndQuestion[], then: (replies: readonly Buffer[]) => void): void;
+  request(requests: readonly StreamEndRequest[], then: (replies: readonly Buffer[]) => void): void;
 }
 
 /** The streams of an XREAD that are read from their ends. */
 export function streamEndsIn(args: readonly string[]): StreamEnd[] {
-  const first = args.findIndex((word) => isWord(word, 'streams')) + 1;
+  const first = args.findIndex((arg) => isWord(arg, 'streams')) + 1;
   const count = (args.length - first) / 2;
   if (first === 0 || !Number.isInteger(count)) return [];
   return args
@@ -55,7 +55,7 @@ export function hasOpenEnd(args: readonly string[]): boolean {
  * Whether a command in flight before an XREAD may add to one of its streams. The XREAD must not treat such an entry as new, however late it
  * is added.
  */
-export function followsOwnEntry(queue: CommandQueue, number: number, args: readonly string[]): boolean {
+export function followsPipelinedAdd(queue: CommandQueue, number: number, args: readonly string[]): boolean {
   const ends = streamEndsIn(args);
   for (let earlier = queue.head; earlier < number; earlier++) {
     const kind = queue.kindOf(earlier);
@@ -72,18 +72,18 @@ export function followsOwnEntry(queue: CommandQueue, number: number, args: reado
  */
 export function resolveStreamEnds(
   args: readonly string[],
-  asker: EndAsker,
+  requester: StreamEndRequester,
   then: (resolved: readonly string[]) => void,
 ): void {
   const ends = streamEndsIn(args);
-  const { isVedette } = asker;
-  const questions = ends.map(({ key }) => ({
+  const { isVedette } = requester;
+  const requests = ends.map(({ key }) => ({
     key,
     args: isVedette
       ? ['XREAD', 'COUNT', '1', 'STREAMS', key, '+']
       : ['XREVRANGE', key, '+', '-', 'COUNT', '1'],
   }));
-  asker.ask(questions, (replies) => {
+  requester.request(requests, (replies) => {
     const resolved = [...args];
     const filled: { readonly idIndex: number; readonly lastMs: number }[] = [];
     for (const [at, reply] of replies.entries()) {
@@ -93,10 +93,10 @@ export function resolveStreamEnds(
       if (lastId === null || args[idIndex] === '$') resolved[idIndex] = lastId ?? '0-0';
       if (lastId !== null) filled.push({ idIndex, lastMs: parseInt(lastId) });
     }
-    const waitedMs = asker.waitedMs();
+    const waitedMs = requester.waitedMs();
     if (waitedMs < USUAL_ROUND_TRIP_MS || filled.length === 0) return then(resolved);
     // Generated ids contain the server's time, so they show which entries are newer than the command.
-    asker.ask([{ key: ends[0].key, args: ['TIME'] }], ([time]) => {
+    requester.request([{ key: ends[0].key, args: ['TIME'] }], ([time]) => {
       const [seconds, microseconds] = isErrorReply(time) ? [] : elementsOf(time).map(textIn).map(Number);
       const nowMs = seconds * 1000 + microseconds / 1000;
       const dueMs = Math.floor(nowMs - waitedMs);

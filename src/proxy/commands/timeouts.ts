@@ -1,17 +1,17 @@
 /** The timeouts of blocking commands. A command that is sent again waits only for the rest of its time. */
 import { toLowerAscii } from '../../base/resp/ascii.js';
 import { parseDouble } from '../../base/resp/numbers.js';
-import { blockTimeoutIndex } from './names.js';
+import { blockTimeoutIndex } from './command-table.js';
 
 /** The lowest timeout that is sent, because 0 means forever, and servers round very short ones to 0. */
-const SHORTEST_TIMEOUT_MS = 10;
+const MIN_TIMEOUT_MS = 10;
 
 export function withRemainingTimeout(args: readonly string[], elapsedMs: number): readonly string[] {
   const { index, unitMs } = timeoutOf(args);
   const timeoutMs = parseDouble(args[index] ?? '') * unitMs;
   // The server answers an invalid timeout with its own error.
-  if (!(timeoutMs > SHORTEST_TIMEOUT_MS && timeoutMs <= Number.MAX_SAFE_INTEGER)) return args;
-  const remainingMs = Math.max(SHORTEST_TIMEOUT_MS, Math.ceil(timeoutMs - elapsedMs));
+  if (!(timeoutMs > MIN_TIMEOUT_MS && timeoutMs <= Number.MAX_SAFE_INTEGER)) return args;
+  const remainingMs = Math.max(MIN_TIMEOUT_MS, Math.ceil(timeoutMs - elapsedMs));
   return args.with(index, String(remainingMs / unitMs));
 }
 

@@ -3,9 +3,9 @@
  * collects all garbage whenever its buffers have grown by 64 MiB.
  */
 import type { Timers } from '../../base/platform/platform.js';
-import { allocateBytes } from '../../base/resp/byte-ranges.js';
+import { allocateBytes } from '../../base/resp/buffer-operations.js';
 import { SharedBuffer } from '../../base/resp/shared-buffer.js';
-import { FREED_BYTE, storeChecks } from '../../data/keyspace/store/checks.js';
+import { FREED_BYTE, storeChecks } from '../../data/keyspace/store/memory-checks.js';
 
 /** Sizes are rounded up to one of so many steps in each doubling, so that similar values fit into the same buffer. */
 const STEPS_PER_DOUBLING = 8;
@@ -34,7 +34,7 @@ export class BufferPool {
   ) {}
 
   /** A buffer of at least this size, and at most half as much more. */
-  take(minBytes: number): SharedBuffer {
+  acquire(minBytes: number): SharedBuffer {
     const { spares } = this;
     const index = spares.findLastIndex(
       ({ bytes }) => bytes.length >= minBytes && bytes.length <= 1.5 * minBytes,
@@ -88,7 +88,7 @@ export function pooledCopy(
 ): Buffer {
   const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
   if (pool === undefined || sizeBytes < pool.minSharedBytes) return Buffer.concat(pieces, sizeBytes);
-  const copy = pool.take(sizeBytes);
+  const copy = pool.acquire(sizeBytes);
   holds.push(copy);
   let at = 0;
   for (const piece of pieces) at += piece.copy(copy.bytes, at);

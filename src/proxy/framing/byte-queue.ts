@@ -1,5 +1,5 @@
 /** Bytes that are added at one end and dropped at the other. They are contiguous, so a scanner reads them in place. */
-import { allocateBytes, copyBytes } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes } from '../../base/resp/buffer-operations.js';
 import type { SharedBuffer } from '../../base/resp/shared-buffer.js';
 import type { BufferPool } from './buffer-pool.js';
 
@@ -14,7 +14,7 @@ const TRAILING_BYTES = 1024;
 export interface MemoryAccount {
   usedBytes: number;
   /** Up to this total use, a large string is allocated as soon as its length is known. */
-  readonly plentyBytes?: number;
+  readonly preallocationLimitBytes?: number;
   readonly pool?: BufferPool;
 }
 
@@ -47,7 +47,8 @@ export class ByteQueue {
     if (this.end + missingBytes <= this.capacity || account.pool === undefined) return;
     // A queue with many large strings grows geometrically instead.
     if (neededBytes < account.pool.minSharedBytes || missingBytes < this.length / 2) return;
-    if (account.usedBytes + neededBytes <= (account.plentyBytes ?? 0)) this.moveToNew(neededBytes);
+    if (account.usedBytes + neededBytes <= (account.preallocationLimitBytes ?? 0))
+      this.moveToNew(neededBytes);
   }
 
   drop(length: number): void {
@@ -83,7 +84,7 @@ export class ByteQueue {
 
   private moveToNew(sizeBytes: number): void {
     const { pool } = this.account;
-    const shared = pool !== undefined && sizeBytes >= pool.minSharedBytes ? pool.take(sizeBytes) : null;
+    const shared = pool !== undefined && sizeBytes >= pool.minSharedBytes ? pool.acquire(sizeBytes) : null;
     this.moveTo(shared?.bytes ?? allocateBytes(Math.max(FIRST_CAPACITY_BYTES, sizeBytes)), shared);
   }
 

@@ -4,9 +4,9 @@
  * It must cut the bytes exactly as a server does, or replies would be given to the wrong commands. So it refuses what Redis
  * refuses, with Redis's texts. Limits that depend on the server's settings are left to the server.
  */
-import { splitWords } from '../../base/resp/ascii.js';
+import { splitArgs } from '../../base/resp/ascii.js';
 import { Kind } from '../commands/kinds.js';
-import { kindOfName, LONGEST_NAME_BYTES } from '../commands/names.js';
+import { kindOfName, MAX_NAME_BYTES } from '../commands/command-table.js';
 import { endOfLine, INCOMPLETE, INVALID, Scanner } from './scanner.js';
 
 const ASTERISK = 42;
@@ -50,7 +50,7 @@ export class CommandScanner extends Scanner {
     const length = this.number;
     if (start === INVALID || length < 0) return this.fail('invalid bulk length');
     if (this.isAtName) {
-      if (length <= LONGEST_NAME_BYTES && start + length > end) return this.stopAt(at);
+      if (length <= MAX_NAME_BYTES && start + length > end) return this.stopAt(at);
       this.kind = kindOfName(bytes, start, length);
       this.isAtName = false;
     }
@@ -67,9 +67,9 @@ export class CommandScanner extends Scanner {
     const line = bytes.latin1Slice(at, next);
     // Redis never finds the end of such a line.
     if (line.includes('\0')) return this.fail('null byte in inline request');
-    const words = splitWords(line);
-    if (words === null) return this.fail('unbalanced quotes in request');
-    const name = words.length === 0 ? null : Buffer.from(words[0], 'latin1');
+    const rawArgs = splitArgs(line);
+    if (rawArgs === null) return this.fail('unbalanced quotes in request');
+    const name = rawArgs.length === 0 ? null : Buffer.from(rawArgs[0], 'latin1');
     this.kind = name === null ? Kind.Empty : kindOfName(name, 0, name.length);
     return next;
   }
@@ -77,20 +77,20 @@ export class CommandScanner extends Scanner {
 
 /** The arguments of one complete command that the scanner has accepted. */
 export function argumentsOf(command: Buffer, limit = Infinity): string[] {
-  return wordsOf(command, limit, Infinity) as string[];
+  return rawArgumentsOf(command, limit, Infinity) as string[];
 }
 
 /** An argument as a string, or a large one as a view of its command. */
-export type Word = string | Buffer;
+export type Argument = string | Buffer;
 
-export function textOfWord(word: Word): string {
-  return typeof word === 'string' ? word : word.latin1Slice();
+export function textOfArgument(arg: Argument): string {
+  return typeof arg === 'string' ? arg : arg.latin1Slice();
 }
 
 /** As {@link argumentsOf}, with views for the arguments of at least `minViewBytes`. */
-export function wordsOf(command: Buffer, limit: number, minViewBytes: number): Word[] {
-  if (command[0] !== ASTERISK) return splitWords(command.latin1Slice(0, command.length)) ?? [];
-  const args: Word[] = [];
+export function rawArgumentsOf(command: Buffer, limit: number, minViewBytes: number): Argument[] {
+  if (command[0] !== ASTERISK) return splitArgs(command.latin1Slice(0, command.length)) ?? [];
+  const args: Argument[] = [];
   for (let at = command.indexOf('\r') + 2; at < command.length && args.length < limit;) {
     const start = command.indexOf('\r', at) + 2;
     const end = start + Number(command.latin1Slice(at + 1, start - 2));

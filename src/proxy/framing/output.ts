@@ -1,7 +1,7 @@
 /** Collects the bytes for one connection and writes them together. Ranges that follow each other are not copied. */
 import type { Connection } from '../../base/platform/platform.js';
 import { writeAll } from '../../base/platform/write-all.js';
-import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { releaseAll, type SharedBuffer } from '../../base/resp/shared-buffer.js';
 import { ByteQueue, type MemoryAccount } from './byte-queue.js';
 
@@ -103,7 +103,7 @@ export class Output {
       this.holds.push(owner.hold());
       return bytes.subarray(start, end);
     }
-    const copy = pool.take(length);
+    const copy = pool.acquire(length);
     this.holds.push(copy);
     return copy.bytes.subarray(0, bytes.copy(copy.bytes, 0, start, end));
   }

@@ -3,78 +3,80 @@
  * session, durable mode or its replication history proves that it has them too. Otherwise the client is disconnected, as a direct one would
  * be, so one connection never sees its own write undone.
  */
-import type { Term, WatchedServer } from '../servers/watched-server.js';
+import type { ServerIncarnation, WatchedServer } from '../servers/watched-server.js';
 
 interface Master {
   readonly server: WatchedServer;
-  readonly term: Term;
+  readonly incarnation: ServerIncarnation;
 }
 
 export class AcknowledgedWrites {
   /** The server that has the client's writes; null without writes. */
   private server: WatchedServer | null = null;
-  private term: Term | null = null;
+  private incarnation: ServerIncarnation | null = null;
   /** The number of the server's last periodic check before the reply to the last write. */
   private check = 0;
   /** A replication offset at or beyond the last write; null until it is looked up. */
   private offset: number | null = null;
 
   /** Records that the client has just received the reply to a write. */
-  note({ server, term }: Master): void {
+  record({ server, incarnation }: Master): void {
     this.server = server;
-    this.term = term;
+    this.incarnation = incarnation;
     this.check = server.checkCount;
     this.offset = null;
   }
 
   /** Records that a master has proved to have all writes of the client. */
   moveTo(master: Master): void {
-    const isNew = master.term !== this.term;
-    this.note(master);
-    if (isNew) this.offset = master.term.history.offset;
+    const isNew = master.incarnation !== this.incarnation;
+    this.record(master);
+    if (isNew) this.offset = master.incarnation.history.offset;
   }
 
   forget(): void {
-    this.server = this.term = null;
+    this.server = this.incarnation = null;
   }
 
   /** Whether this master still has to prove that it has the client's writes. */
-  areInDoubtAt(server: WatchedServer, term = server.term): boolean {
-    return this.server !== null && term !== this.term && !(this.server.isDurable && server.isDurable);
+  areInDoubtAt(server: WatchedServer, incarnation = server.incarnation): boolean {
+    return (
+      this.server !== null && incarnation !== this.incarnation && !(this.server.isDurable && server.isDurable)
+    );
   }
 
   /** Looks up the offset of the last write. Called each second, because the history keeps only the latest offsets. */
   tick(): void {
-    this.offset ??= this.term?.history.offsetAfter(this.check) ?? null;
+    this.offset ??= this.incarnation?.history.offsetAfter(this.check) ?? null;
   }
 
   /** Requests the master's offset now, because it may be replaced soon, and its next periodic check could include later writes. */
-  askForOffset(): void {
+  requestOffset(): void {
     if (this.server?.isDurable === false && this.server.checkCount === this.check)
       this.server.recheck(() => undefined);
   }
 
   /** Calls back, possibly immediately, with whether this master is known to have the client's writes. */
   verifyAt(master: Master, callback: (hasWrites: boolean) => void): void {
-    const { server, term } = this;
-    if (server === null || term === null || term === master.term) return callback(true);
+    const { server, incarnation } = this;
+    if (server === null || incarnation === null || incarnation === master.incarnation) return callback(true);
     const decide = (): void => {
       this.tick();
       const hasWrites =
-        !this.areInDoubtAt(master.server, master.term) ||
-        (this.offset !== null && term.history.isContinuedBy(master.term.history, this.offset));
+        !this.areInDoubtAt(master.server, master.incarnation) ||
+        (this.offset !== null && incarnation.history.isContinuedBy(master.incarnation.history, this.offset));
       callback(hasWrites);
     };
     this.tick();
     // After a switchover the former master can still report its offset.
-    const mayTell = server.term === term && server.report !== null && !server.isSilent;
-    if (this.offset === null && mayTell && this.areInDoubtAt(master.server, master.term))
+    const mayReport = server.incarnation === incarnation && server.report !== null && !server.isSilent;
+    if (this.offset === null && mayReport && this.areInDoubtAt(master.server, master.incarnation))
       server.recheck(decide);
     else decide();
   }
 
   /** Like {@link moveTo}, for a client that may have no writes. */
   follow(master: Master): void {
-    if (this.term !== null && this.term !== master.term) this.moveTo(master);
+    if (this.incarnation !== null && this.incarnation !== master.incarnation) this.moveTo(master);
   }
 }

@@ -7,8 +7,8 @@
  * A half-closed client still gets the replies to the commands that have run.
  */
 import { refusalOf } from '../commands/refusals.js';
-import type { Leg } from '../links/leg.js';
-import type { Term } from '../servers/watched-server.js';
+import type { ActiveLink } from '../links/active-link.js';
+import type { ServerIncarnation } from '../servers/watched-server.js';
 import type { CommandQueue } from '../state/command-queue.js';
 
 export class StrandedCommands {
@@ -16,29 +16,33 @@ export class StrandedCommands {
 
   private constructor(
     private readonly queue: CommandQueue,
-    private readonly term: Term,
+    private readonly incarnation: ServerIncarnation,
   ) {
     this.end = queue.tail;
   }
 
   /** Called when a link ends. Returns null if no command is waiting, or if the link was closed gracefully. */
-  static on({ link, isDrained }: Leg, isPreparing: boolean, queue: CommandQueue): StrandedCommands | null {
+  static on(
+    { link, isDrained }: ActiveLink,
+    isPreparing: boolean,
+    queue: CommandQueue,
+  ): StrandedCommands | null {
     const { report, isSilent } = link.server;
     const refusal = link.reader.refused?.replies.get(queue.head);
     const isDemoted =
       report?.role === 'replica' || (refusal !== undefined && refusalOf(refusal) === 'demoted');
     // The first write of a link is not sent before its session is open.
-    const owesReply = isPreparing || !isDrained || link.writer.nextOwnRequest !== null;
+    const owesReply = isPreparing || !isDrained || link.writer.nextInternalRequest !== null;
     const isLost = !isDemoted && (owesReply || isSilent || report === null);
-    return isLost && !queue.isEmpty ? new StrandedCommands(queue, link.term) : null;
+    return isLost && !queue.isEmpty ? new StrandedCommands(queue, link.incarnation) : null;
   }
 
-  get areAnswered(): boolean {
+  get haveReplies(): boolean {
     return this.queue.head >= this.end;
   }
 
   /** Whether this link would carry a stranded command to another server. */
-  wouldMoveWith({ link }: Leg): boolean {
-    return link.term !== this.term && this.queue.sent < this.end;
+  wouldMoveWith({ link }: ActiveLink): boolean {
+    return link.incarnation !== this.incarnation && this.queue.sent < this.end;
   }
 }

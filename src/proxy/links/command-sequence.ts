@@ -7,14 +7,14 @@
 import { NO_TAG, tagOf } from '../../base/resp/reply-tags.js';
 import type { CommandQueue } from '../state/command-queue.js';
 
-export interface OwnCommand {
+export interface InternalCommand {
   /** How many of the client's commands precede this one in the session. */
   readonly clientCount: number;
   readonly tag: number;
 }
 
-export interface UnansweredCommand {
-  readonly isOwn: boolean;
+export interface PendingCommand {
+  readonly isInternal: boolean;
   readonly tag: number;
 }
 
@@ -25,7 +25,7 @@ export class CommandSequence {
   firstInQueue = 0;
   private clientCount = 0;
   /** The proxy's internal commands after the last command with a reply, oldest first. */
-  private readonly own: OwnCommand[] = [];
+  private readonly internalCommands: InternalCommand[] = [];
   /** The lengths of the commands that were sent in another form, by their numbers in the queue. */
   private rewrittenBytes: Map<number, number> | null = null;
 
@@ -37,9 +37,9 @@ export class CommandSequence {
   }
 
   /** All commands up to this sequence number have their replies. */
-  get lastAnswered(): number {
-    const { answeredCount } = this;
-    return this.last - (this.clientCount - answeredCount) - this.countOwnAfter(answeredCount);
+  get lastReplied(): number {
+    const { repliedCount } = this;
+    return this.last - (this.clientCount - repliedCount) - this.countInternalAfter(repliedCount);
   }
 
   addClientCommands(count: number): void {
@@ -57,9 +57,9 @@ export class CommandSequence {
     this.addClientCommands(1);
   }
 
-  addOwn(lengthBytes: number): OwnCommand {
+  addInternal(lengthBytes: number): InternalCommand {
     const command = { clientCount: this.clientCount, tag: tagOf(++this.last, lengthBytes) };
-    this.own.push(command);
+    this.internalCommands.push(command);
     return command;
   }
 
@@ -67,8 +67,9 @@ export class CommandSequence {
    * Handles the reply to an internal command. Its entry stays if an earlier client command was refused, because that one still awaits a
    * reply.
    */
-  onOwnAnswered(command: OwnCommand): void {
-    if (command === this.own[0] && command.clientCount <= this.answeredCount) this.own.shift();
+  onInternalReplied(command: InternalCommand): void {
+    if (command === this.internalCommands[0] && command.clientCount <= this.repliedCount)
+      this.internalCommands.shift();
   }
 
   /** The tag for the reply to a client's command; {@link NO_TAG} if the session does not have the command. */
@@ -76,31 +77,32 @@ export class CommandSequence {
     const count = numberInQueue - this.firstInQueue + 1;
     if (count < 1 || count > this.clientCount) return NO_TAG;
     const lengthBytes = this.rewrittenBytes?.get(numberInQueue) ?? this.queue.lengthOf(numberInQueue);
-    return tagOf(this.last - (this.clientCount - count) - this.countOwnAfter(count), lengthBytes);
+    return tagOf(this.last - (this.clientCount - count) - this.countInternalAfter(count), lengthBytes);
   }
 
   /** The commands after {@link lastReplied}, in the order in which they were sent. */
-  unanswered(): UnansweredCommand[] {
-    const { own, answeredCount } = this;
-    const commands: UnansweredCommand[] = [];
-    let next = own.length - this.countOwnAfter(answeredCount);
-    for (let count = answeredCount; count <= this.clientCount; count++) {
-      while (own.at(next)?.clientCount === count) commands.push({ isOwn: true, tag: own[next++].tag });
+  awaitingReply(): PendingCommand[] {
+    const { internalCommands, repliedCount } = this;
+    const commands: PendingCommand[] = [];
+    let next = internalCommands.length - this.countInternalAfter(repliedCount);
+    for (let count = repliedCount; count <= this.clientCount; count++) {
+      while (internalCommands.at(next)?.clientCount === count)
+        commands.push({ isInternal: true, tag: internalCommands[next++].tag });
       if (count < this.clientCount)
-        commands.push({ isOwn: false, tag: this.expectedTag(this.firstInQueue + count) });
+        commands.push({ isInternal: false, tag: this.expectedTag(this.firstInQueue + count) });
     }
     return commands;
   }
 
-  private get answeredCount(): number {
+  private get repliedCount(): number {
     return Math.min(Math.max(0, this.queue.head - this.firstInQueue), this.clientCount);
   }
 
   /** Counts the entries that follow the first `clientCount` commands of the client. */
-  private countOwnAfter(clientCount: number): number {
-    const { own } = this;
-    let first = own.length;
-    while (first > 0 && own[first - 1].clientCount >= clientCount) first--;
-    return own.length - first;
+  private countInternalAfter(clientCount: number): number {
+    const { internalCommands } = this;
+    let first = internalCommands.length;
+    while (first > 0 && internalCommands[first - 1].clientCount >= clientCount) first--;
+    return internalCommands.length - first;
   }
 }

@@ -2,25 +2,25 @@
  * Prepares a new link for a client, in steps: check the server's protected mode, log in, settle the commands that were in flight, verify
  * that the server has the client's writes, and restore the state of the connection. A step that has nothing to do takes no time.
  */
-import { PROXY_PING } from '../../base/resp/observers.js';
+import { PROXY_PING } from '../../base/resp/well-known-names.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import { resubscribe } from '../messages/resubscription.js';
-import { PROTECTED } from '../own-replies.js';
-import type { SessionReport } from '../in-flight/settlement.js';
+import { PROTECTED } from '../proxy-replies.js';
+import type { SessionReport } from '../in-flight/settle-in-flight.js';
 import type { WatchedServer } from '../servers/watched-server.js';
 import type { ProxySession } from '../sessions/proxy-session.js';
-import { isListening, type Conversation } from '../state/conversation.js';
+import { isListening, type ClientContext } from '../state/client-context.js';
 import { idInHello } from '../state/state-recorder.js';
 import { withReceiverId } from '../state/tracking.js';
 import type { ReplyHandler } from './link-writer.js';
-import { rewritten } from './rewriting.js';
+import { rewritten } from './command-rewriting.js';
 import type { ServerLink } from './server-link.js';
 
 /**
  * The errors after which a request is retried: the server is running a script, or its durable group has not confirmed the response in time.
  */
-const ASK_AGAIN = /^(?:BUSY|UNCONFIRMED) /;
+const RETRYABLE_ERRORS = /^(?:BUSY|UNCONFIRMED) /;
 
 export interface SetupOwner {
   readonly hasLostCommands: boolean;
@@ -43,13 +43,13 @@ export interface SetupOwner {
 
 export class LinkSetup {
   private pendingReplies = 0;
-  private hasAskedForFence = false;
+  private hasRequestedFence = false;
   private afterReplies: () => void = () => undefined;
   /** The command that frees the client's earlier session. */
-  private forgetting: readonly string[] | null = null;
+  private releaseCommand: readonly string[] | null = null;
 
   constructor(
-    private readonly conversation: Conversation,
+    private readonly clientContext: ClientContext,
     private readonly link: ServerLink,
     private readonly session: ProxySession,
     private readonly owner: SetupOwner,
@@ -69,7 +69,7 @@ export class LinkSetup {
         () => this.recover(),
         () => this.verifyWrites(),
       );
-    if (this.session.question === null) return this.step(() => this.logIn(), recover);
+    if (this.session.resumeCommand === null) return this.step(() => this.logIn(), recover);
     // SESSION RESUME is pipelined with the login, which saves a round trip. A refused login closes the link before the response is read.
     this.logIn();
     recover();
@@ -81,29 +81,29 @@ export class LinkSetup {
    */
   private recover(): void {
     const { link, session, owner } = this;
-    const { question } = session;
-    if (question === null) {
+    const { resumeCommand } = session;
+    if (resumeCommand === null) {
       // Get the link's id first. The server may have closed the last link because of one of these commands, before sending the id that is
       // needed to find that out.
-      if (owner.hasLostCommands) this.ask(['HELLO'], (reply) => this.noteId(reply));
+      if (owner.hasLostCommands) this.request(['HELLO'], (reply) => this.recordId(reply));
       return owner.settle(null);
     }
     // A node of another shard would not know the session.
-    this.askForFence();
-    this.ask(question, (reply) => {
+    this.requestFence();
+    this.request(resumeCommand, (reply) => {
       const report = session.readOutcome(link, reply);
       if (report !== null && 'mismatch' in report) return owner.onMismatch(report.mismatch);
       if (report?.writes === 'lost')
         return owner.abandon(`${link.server.name} lacks writes that it got replies for`);
-      if (report?.writes === 'kept') this.conversation.writes.moveTo(link);
+      if (report?.writes === 'kept') this.clientContext.writes.moveTo(link);
       owner.settle(report);
-      if (report !== null && !link.isClosed) this.forgetting = session.release(report);
+      if (report !== null && !link.isClosed) this.releaseCommand = session.release(report);
     });
   }
 
   private verifyWrites(): void {
     const { link } = this;
-    const { writes, lane } = this.conversation;
+    const { writes, lane } = this.clientContext;
     if (lane?.hasNoSlots === true) writes.forget();
     let isWaiting = false;
     writes.verifyAt(link, (hasWrites) => {
@@ -139,7 +139,7 @@ export class LinkSetup {
     else this.link.writer.flush();
   }
 
-  private ask(command: readonly string[] | Buffer, onReply: ReplyHandler): void {
+  private request(command: readonly string[] | Buffer, onReply: ReplyHandler): void {
     this.link.writer.request(command, this.awaited(onReply));
   }
 
@@ -149,7 +149,7 @@ export class LinkSetup {
     return (reply) => {
       const isTemporary =
         (refusalOf(reply) !== null && !isLastingRefusal(reply, this.link.server.report)) ||
-        (isErrorReply(reply) && ASK_AGAIN.test(errorTextOf(reply)));
+        (isErrorReply(reply) && RETRYABLE_ERRORS.test(errorTextOf(reply)));
       if (isTemporary) this.link.giveUp(errorTextOf(reply));
       else onReply(reply);
       if (--this.pendingReplies === 0 && !this.link.isClosed) this.afterReplies();
@@ -160,8 +160,8 @@ export class LinkSetup {
    * Sends a command that restores state, and disconnects the client if it fails, because the client must not continue with other state than
    * it has set. On a new connection it gets the server's error itself.
    */
-  private demand(args: readonly string[], onReply?: (reply: Buffer) => void): void {
-    this.ask(args, (reply) => {
+  private requireSuccess(args: readonly string[], onReply?: (reply: Buffer) => void): void {
+    this.request(args, (reply) => {
       if (isErrorReply(reply))
         this.owner.abandon(`${this.link.server.name} refuses its ${args[0]}: ${errorTextOf(reply)}`);
       else onReply?.(reply);
@@ -170,22 +170,22 @@ export class LinkSetup {
 
   /** Enforces protected mode in the proxy. The server sees only the proxy's address, so its own check may not apply. */
   private checkProtection(): void {
-    if (!this.conversation.needsProtection) return;
-    this.ask(this.link.server.isVedette ? ['PING', PROXY_PING] : ['PING'], (reply) => {
+    if (!this.clientContext.needsProtection) return;
+    this.request(this.link.server.isVedette ? ['PING', PROXY_PING] : ['PING'], (reply) => {
       if (!errorTextOf(reply).startsWith('NOAUTH')) this.owner.refuseClient(PROTECTED);
     });
   }
 
   private logIn(): void {
-    const { login } = this.conversation.state;
+    const { login } = this.clientContext.state;
     if (login !== null)
-      this.demand(['AUTH', ...(this.conversation.context.settings.renewLogin?.(login) ?? login)]);
+      this.requireSuccess(['AUTH', ...(this.clientContext.context.settings.renewLogin?.(login) ?? login)]);
   }
 
   /** Requests the server's notices about slow commands. No step waits for the reply, so a new client loses no round trip. */
-  private askForNotices(): void {
+  private requestNotices(): void {
     const { link, owner } = this;
-    const { name, queue, route } = this.conversation;
+    const { name, queue, route } = this.clientContext;
     if (!link.server.isVedette) return;
     const suspects = Math.max(0, owner.suspectEnd - queue.head);
     link.hasNotices = true;
@@ -198,45 +198,45 @@ export class LinkSetup {
     link.writer.flush();
   }
 
-  private askForFence(): void {
-    const fence = this.hasAskedForFence ? undefined : this.conversation.lane?.fence();
-    this.hasAskedForFence = true;
-    if (fence !== undefined) this.ask(fence.command, fence.onReply);
+  private requestFence(): void {
+    const fence = this.hasRequestedFence ? undefined : this.clientContext.lane?.fence();
+    this.hasRequestedFence = true;
+    if (fence !== undefined) this.request(fence.command, fence.onReply);
   }
 
   private restoreIdentity(): void {
-    this.askForNotices();
-    this.conversation.lane?.onNewLink();
-    this.askForFence();
-    if (this.forgetting !== null) this.ask(this.forgetting, () => undefined);
-    const { conversation } = this;
-    const { protocol, name, database, settings, transaction } = conversation.state;
-    const noteId = (reply: Buffer): void => this.noteId(reply);
+    this.requestNotices();
+    this.clientContext.lane?.onNewLink();
+    this.requestFence();
+    if (this.releaseCommand !== null) this.request(this.releaseCommand, () => undefined);
+    const { clientContext } = this;
+    const { protocol, name, database, settings, transaction } = clientContext.state;
+    const recordId = (reply: Buffer): void => this.recordId(reply);
     if (protocol !== 2 || name !== '')
-      this.demand(['HELLO', String(protocol), ...(name === '' ? [] : ['SETNAME', name])], noteId);
+      this.requireSuccess(['HELLO', String(protocol), ...(name === '' ? [] : ['SETNAME', name])], recordId);
     // Other links ask for their id together with their first command.
-    else if (transaction !== null || isListening(conversation)) this.ask(['HELLO'], noteId);
-    if (database !== '0') this.demand(['SELECT', database]);
+    else if (transaction !== null || isListening(clientContext)) this.request(['HELLO'], recordId);
+    if (database !== '0') this.requireSuccess(['SELECT', database]);
     // A server of another version may refuse a setting. That is ignored, because these settings change no reply.
-    for (const args of settings.values()) this.ask(args, () => undefined);
+    for (const args of settings.values()) this.request(args, () => undefined);
   }
 
-  private noteId(hello: Buffer): void {
+  private recordId(hello: Buffer): void {
     this.link.clientId = idInHello(hello);
   }
 
   private restoreActivity(): void {
     const { link, session } = this;
-    const { state, queue } = this.conversation;
+    const { state, queue } = this.clientContext;
     const { transaction, caching } = state;
     // Open the session now, because SESSION OPEN cannot be sent later before the next write.
     if ((transaction !== null || caching?.number === queue.head) && session.mayOpen(link))
       link.writer.openSession(this.awaited((reply) => session.onOpened(link, reply)));
     this.restoreTracking();
     if (link.isClosed) return;
-    resubscribe(this.conversation, link, {
-      ask: (command, onReply) => this.ask(command, onReply),
-      demand: (command, onReply) => this.demand(command, onReply),
+    resubscribe(this.clientContext, link, {
+      request: (command, onReply) => this.request(command, onReply),
+      requireSuccess: (command, onReply) => this.requireSuccess(command, onReply),
       abandon: (reason) => this.owner.abandon(reason),
     });
     if (!link.isClosed) this.restoreTransaction();
@@ -244,28 +244,31 @@ export class LinkSetup {
 
   private restoreTracking(): void {
     const { link, owner } = this;
-    const { peer, state, queue } = this.conversation;
+    const { peer, state, queue } = this.clientContext;
     if (peer.tracking === null) return;
     const { receiver, commands } = peer.tracking;
     if (receiver === 'unknown' || receiver?.isClosed === true)
       return owner.abandon('the receiver of its invalidations is not connected to this proxy');
-    const place = receiver === null || receiver === peer ? link : receiver.place;
-    if (place?.term !== link.term)
-      return owner.retryAt(place?.server ?? null, 'the receiver of the invalidations is not connected yet');
-    for (const args of commands) this.demand(withReceiverId(args, place));
+    const endpoint = receiver === null || receiver === peer ? link : receiver.endpoint;
+    if (endpoint?.incarnation !== link.incarnation)
+      return owner.retryAt(
+        endpoint?.server ?? null,
+        'the receiver of the invalidations is not connected yet',
+      );
+    for (const args of commands) this.requireSuccess(withReceiverId(args, endpoint));
     const { caching, transaction } = state;
-    if (caching?.number === (transaction?.firstNumber ?? queue.head)) this.demand(caching.args);
+    if (caching?.number === (transaction?.firstNumber ?? queue.head)) this.requireSuccess(caching.args);
   }
 
   private restoreTransaction(): void {
-    const { conversation, link } = this;
-    const { transaction } = conversation.state;
+    const { clientContext, link } = this;
+    const { transaction } = clientContext.state;
     if (transaction === null) return;
-    this.demand(['MULTI']);
+    this.requireSuccess(['MULTI']);
     if (!transaction.isKept || transaction.hasFailed) return;
     // If the server permanently refuses one of the queued commands, it refuses the EXEC too.
     for (const { kind, bytes } of transaction.commands) {
-      this.ask(rewritten(conversation, link, kind, bytes) ?? bytes, () => undefined);
+      this.request(rewritten(clientContext, link, kind, bytes) ?? bytes, () => undefined);
     }
   }
 }

@@ -1,17 +1,17 @@
 /**
- * Checks one link each second, and closes it when it is silent without a reason (verdicts.ts). Also detects that the server has closed a
+ * Checks one link each second, and closes it when it is silent without a reason (link-diagnosis.ts). Also detects that the server has closed a
  * paused link.
  */
-import type { Inspector } from './inspector.js';
+import type { LinkInspector } from './link-inspector.js';
 import type { ServerLink } from './server-link.js';
-import { judgeSilence, NO_SUSPICION, type Expectation } from './verdicts.js';
+import { judgeSilence, NO_SUSPICION, type Expectation } from './link-diagnosis.js';
 
 /** A command that the server has reported as waiting is checked less often, because thousands of clients may be blocked. */
-const REST_TICKS = 2;
+const BACKOFF_TICKS = 2;
 /** A server may drop a slow client this long before the proxy reads up to the end of its link. */
 const SLOW_TICKS = 3;
 /** A command may wait behind the bytes of others on a shared link. The wait has a limit, because only one direction may work. */
-const MOST_QUEUED_TICKS = 60;
+const MAX_QUEUED_TICKS = 60;
 
 export class LinkWatch {
   /** The seconds without input. */
@@ -19,14 +19,14 @@ export class LinkWatch {
   /** The server has said that the link's next command waits in its run queue. */
   isQueued = false;
   private suspicion = NO_SUSPICION;
-  private restTicks = 0;
+  private backoffTicks = 0;
   private slowTicks = 0;
-  private isAsking = false;
+  private isRequestInFlight = false;
 
   /** @param onDead called instead of further events */
   constructor(
     private readonly link: ServerLink,
-    private readonly inspector: Inspector,
+    private readonly inspector: LinkInspector,
     private readonly onDead: () => void,
   ) {}
 
@@ -44,45 +44,46 @@ export class LinkWatch {
     this.inspector.refresh();
     this.slowTicks = link.isPaused ? SLOW_TICKS : Math.max(0, this.slowTicks - 1);
     this.quietTicks = link.hasHeard || link.isPaused ? 0 : this.quietTicks + 1;
-    if (link.isPaused && !link.hasHeard && !this.isAsking) this.lookForEnd();
+    if (link.isPaused && !link.hasHeard && !this.isRequestInFlight) this.checkForClose();
     link.hasHeard = false;
     if (this.quietTicks === 0 || expected === null) {
       this.suspicion = NO_SUSPICION;
-      this.restTicks = 0;
+      this.backoffTicks = 0;
       this.isQueued = false;
-    } else if (this.restTicks > 0) {
-      this.restTicks--;
-    } else if (!this.isAsking) {
-      this.ask(expected);
+    } else if (this.backoffTicks > 0) {
+      this.backoffTicks--;
+    } else if (!this.isRequestInFlight) {
+      this.queryStatus(expected);
     }
   }
 
   private get mayBeQueued(): boolean {
-    return this.link.carrier?.isMoving === true && this.quietTicks < MOST_QUEUED_TICKS;
+    return this.link.carrier?.isMoving === true && this.quietTicks < MAX_QUEUED_TICKS;
   }
 
-  private lookForEnd(): void {
+  private checkForClose(): void {
     const { link } = this;
-    this.isAsking = true;
-    this.inspector.look(link.clientId, ({ is }) => {
-      this.isAsking = false;
-      if (!link.isClosed && (is === 'gone' || is === 'dismissed')) link.readRest();
+    this.isRequestInFlight = true;
+    this.inspector.queryStatus(link.clientId, ({ is }) => {
+      this.isRequestInFlight = false;
+      if (!link.isClosed && (is === 'gone' || is === 'dismissed')) link.readRemainder();
     });
   }
 
-  private ask(expected: Expectation): void {
+  private queryStatus(expected: Expectation): void {
     const { link } = this;
-    this.isAsking = true;
-    this.inspector.look(link.clientId, (sighting) => {
-      this.isAsking = false;
+    this.isRequestInFlight = true;
+    this.inspector.queryStatus(link.clientId, (linkStatus) => {
+      this.isRequestInFlight = false;
       if (link.isClosed || link.hasHeard || link.isPaused || this.quietTicks === 0) return;
-      const judged = judgeSilence(this.suspicion, sighting, expected);
+      const judged = judgeSilence(this.suspicion, linkStatus, expected);
       if (judged === 'dead') return this.mayBeQueued ? undefined : this.onDead();
       const { input } = this.suspicion;
-      if (sighting.is === 'open' && input !== null && sighting.input !== input) link.carrier?.noteArrival();
+      if (linkStatus.is === 'open' && input !== null && linkStatus.input !== input)
+        link.carrier?.onProgressReported();
       this.suspicion = judged;
-      this.isQueued = sighting.is === 'waiting' && sighting.isQueued === true;
-      if (sighting.is === 'waiting') this.restTicks = REST_TICKS;
+      this.isQueued = linkStatus.is === 'waiting' && linkStatus.isQueued === true;
+      if (linkStatus.is === 'waiting') this.backoffTicks = BACKOFF_TICKS;
     });
   }
 }

@@ -6,7 +6,7 @@ import { encodeCommand } from '../../base/resp/command-writer.js';
 import { integerLength, writeHeader, writeInteger, writeLineEnd } from '../../base/resp/number-bytes.js';
 import type { Output } from '../framing/output.js';
 import type { CommandQueue } from '../state/command-queue.js';
-import { CommandSequence, type OwnCommand } from './command-sequence.js';
+import { CommandSequence, type InternalCommand } from './command-sequence.js';
 
 const DOLLAR = 36;
 const CONFIRM_HEAD = '*3\r\n$7\r\nSESSION\r\n$7\r\nCONFIRM\r\n';
@@ -21,11 +21,11 @@ const SESSION_NAME_END = 17;
 export type ReplyHandler = (reply: Buffer) => void;
 
 /** A command of the proxy itself. The client does not see its reply. */
-export interface OwnRequest {
+export interface InternalRequest {
   /** The request was sent before the client's command with this number. */
   readonly before: number;
   /** The request's entry in the session's sequence; null if it has no sequence number. */
-  readonly command: OwnCommand | null;
+  readonly command: InternalCommand | null;
   readonly onReply: ReplyHandler;
 }
 
@@ -34,10 +34,10 @@ export class LinkWriter {
   /** The session's sequence numbers. Set as soon as SESSION OPEN is written, because the server numbers everything after that command. */
   sequence: CommandSequence | null = null;
   /** The oldest of the proxy's internal requests that has no reply. */
-  nextOwnRequest: OwnRequest | null = null;
+  nextInternalRequest: InternalRequest | null = null;
   /** The requests after {@link nextInternalRequest} are those from `internalIndex` on. */
-  private ownRequests: OwnRequest[] = [];
-  private ownIndex = 0;
+  private internalRequests: InternalRequest[] = [];
+  private internalIndex = 0;
   private readonly confirmation = Buffer.from(CONFIRM_HEAD.padEnd(CONFIRM_HEAD.length + 24), 'latin1');
 
   constructor(
@@ -64,26 +64,26 @@ export class LinkWriter {
   }
 
   /** Sends a command of the proxy. */
-  request(words: readonly string[] | Buffer, onReply: ReplyHandler = ignore): void {
+  request(args: readonly string[] | Buffer, onReply: ReplyHandler = ignore): void {
     const { sequence } = this;
-    const bytes = Buffer.isBuffer(words) ? words : encodeCommand(words);
-    const command = sequence === null || isSessionCommand(bytes) ? null : sequence.addOwn(bytes.length);
+    const bytes = Buffer.isBuffer(args) ? args : encodeCommand(args);
+    const command = sequence === null || isSessionCommand(bytes) ? null : sequence.addInternal(bytes.length);
     const request = { before: this.queue.sent, command, onReply };
     this.output.add(bytes);
-    if (this.nextOwnRequest === null) this.nextOwnRequest = request;
-    else this.ownRequests.push(request);
+    if (this.nextInternalRequest === null) this.nextInternalRequest = request;
+    else this.internalRequests.push(request);
   }
 
   /** Passes a reply to {@link nextInternalRequest}. */
-  answerOwnRequest(reply: Buffer): void {
-    const request = this.nextOwnRequest;
+  completeInternalRequest(reply: Buffer): void {
+    const request = this.nextInternalRequest;
     if (request === null) return;
-    this.nextOwnRequest = this.ownRequests[this.ownIndex++] ?? null;
-    if (this.ownIndex >= this.ownRequests.length) {
-      this.ownRequests = [];
-      this.ownIndex = 0;
+    this.nextInternalRequest = this.internalRequests[this.internalIndex++] ?? null;
+    if (this.internalIndex >= this.internalRequests.length) {
+      this.internalRequests = [];
+      this.internalIndex = 0;
     }
-    if (request.command !== null) this.sequence?.onOwnAnswered(request.command);
+    if (request.command !== null) this.sequence?.onInternalReplied(request.command);
     request.onReply(reply);
   }
 
@@ -114,7 +114,7 @@ export class LinkWriter {
 
   /** Sends all bytes of the queue, whatever they are. A tunnel has no session, and its replies are not routed. */
   beginTunnel(): void {
-    this.queue.sendRest(this.output);
+    this.queue.sendAll(this.output);
   }
 
   continueTunnel(chunk: Buffer): void {

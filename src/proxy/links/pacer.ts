@@ -1,7 +1,7 @@
 /** Runs work that no client waits for in small portions, so that commands pass between them. */
 import type { Timer, Timers } from '../../base/platform/platform.js';
 
-const PORTION = 10;
+const TASKS_PER_BATCH = 10;
 const INTERVAL_MS = 10;
 
 export class Pacer {
@@ -13,7 +13,7 @@ export class Pacer {
   /** Queues a task. One that is already queued keeps its position. */
   add(task: () => void): void {
     this.tasks.add(task);
-    this.timer ??= this.timers.every(INTERVAL_MS, () => this.runPortion());
+    this.timer ??= this.timers.every(INTERVAL_MS, () => this.runBatch());
   }
 
   remove(task: () => void): void {
@@ -22,12 +22,12 @@ export class Pacer {
     this.timer = null;
   }
 
-  private runPortion(): void {
+  private runBatch(): void {
     let count = 0;
     for (const task of this.tasks) {
       this.remove(task);
       task();
-      if (++count === PORTION) return;
+      if (++count === TASKS_PER_BATCH) return;
     }
   }
 }

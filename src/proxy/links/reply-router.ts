@@ -12,9 +12,9 @@ import {
 import { exceedsLimits } from '../context.js';
 import type { ReplyOutput } from '../framing/output.js';
 import { beginningOf, errorTextOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
-import type { RunningCommand } from '../in-flight/blame.js';
+import type { RunningCommand } from '../in-flight/poison-commands.js';
 import type { CommandQueue } from '../state/command-queue.js';
-import type { Conversation } from '../state/conversation.js';
+import type { ClientContext } from '../state/client-context.js';
 import { confirmationIn, isMessage } from '../state/subscriptions.js';
 import type { ReplyReader, ServerLink } from './server-link.js';
 
@@ -26,7 +26,7 @@ const PROTOCOL_ERROR = '-ERR Protocol error';
 
 export interface RouterEvents {
   /** The reply for the client, given the server's reply to the oldest command. */
-  replyInPlaceOf(reply: Buffer): Buffer;
+  translateReply(reply: Buffer): Buffer;
   /** The server does not accept the connection, and has executed nothing. */
   onRejected(reply: Buffer): void;
   /** The server cannot read the client's bytes, and closes the connection after this reply. */
@@ -39,7 +39,7 @@ export interface RouterEvents {
 export interface SessionListener {
   readonly isAttached: boolean;
   readonly marksRefusals: boolean;
-  noteWrites(bytes: Buffer, start: number, end: number): void;
+  onWriteCount(bytes: Buffer, start: number, end: number): void;
 }
 
 /**
@@ -69,17 +69,17 @@ export class ReplyRouter implements ReplyReader {
   private isPlain = false;
 
   constructor(
-    private readonly conversation: Conversation,
+    private readonly clientContext: ClientContext,
     private readonly link: ServerLink,
     private readonly session: SessionListener,
     private readonly events: RouterEvents,
   ) {
-    this.queue = conversation.queue;
-    this.output = conversation.replies.output;
+    this.queue = clientContext.queue;
+    this.output = clientContext.replies.output;
   }
 
   get mayStream(): boolean {
-    return !this.expectsOwnReply() && this.conversation.lane === null;
+    return !this.expectsInternalReply() && this.clientContext.lane === null;
   }
 
   /** The hot path: routes one complete reply. */
@@ -92,7 +92,7 @@ export class ReplyRouter implements ReplyReader {
       type !== ReplyType.Error &&
       type !== ReplyType.Push &&
       type !== ReplyType.BulkError &&
-      this.link.writer.nextOwnRequest === null &&
+      this.link.writer.nextInternalRequest === null &&
       queue.head < queue.sent &&
       queue.kindOf(queue.head) <= Kind.Other &&
       !queue.hasSettled
@@ -107,16 +107,16 @@ export class ReplyRouter implements ReplyReader {
   /** The reply is routed by its start, and the rest follows it. */
   onStartOfReply(start: Buffer): void {
     if (this.refused !== null) return this.link.giveUp(this.refused.text);
-    this.conversation.replies.beginStream();
+    this.clientContext.replies.beginStream();
     if (!this.link.isClosed) this.route(start);
   }
 
   onMoreOfReply(bytes: Buffer, start: number, end: number): void {
-    this.conversation.replies.continueStream(bytes, start, end);
+    this.clientContext.replies.continueStream(bytes, start, end);
   }
 
   onEndOfReply(): void {
-    this.conversation.replies.endStream();
+    this.clientContext.replies.endStream();
     this.isPlain = false;
   }
 
@@ -125,17 +125,17 @@ export class ReplyRouter implements ReplyReader {
   }
 
   /** Leaves the fast path for the next reply, because the state may have changed without a reply on this link. */
-  lookAtNextReply(): void {
+  inspectNextReply(): void {
     this.isPlain = false;
   }
 
   private onNotice(bytes: Buffer, start: number, end: number): void {
     const tag = readTag(bytes, start);
     if (tag !== NO_TAG) return this.verifyTag(tag);
-    if (bytes[start + 1] >= ZERO) return this.session.noteWrites(bytes, start, end);
+    if (bytes[start + 1] >= ZERO) return this.session.onWriteCount(bytes, start, end);
     const line = bytes.latin1Slice(start + 1, end - 2);
-    if (this.conversation.state.place?.takeNotice(line) === true) return;
-    const slowSinceMs = line.startsWith('!') ? this.conversation.context.platform.clock.monotonicMs() : null;
+    if (this.clientContext.state.messagePosition?.handleNotice(line) === true) return;
+    const slowSinceMs = line.startsWith('!') ? this.clientContext.context.platform.clock.monotonicMs() : null;
     this.running = line === '-' ? null : { name: line.slice(1), sentEnd: this.queue.sent, slowSinceMs };
   }
 
@@ -145,13 +145,13 @@ export class ReplyRouter implements ReplyReader {
     // Do not count the tag's bytes, so that tags do not make confirmations more frequent.
     link.receivedBytes -= TAG_BYTES;
     if (queue.hasSettled && queue.head < queue.sent) {
-      this.conversation.replies.deliverSettled(queue.sent);
+      this.clientContext.replies.deliverSettled(queue.sent);
       this.isPlain = false;
       if (link.isClosed) return;
     }
-    const { nextOwnRequest, sequence } = link.writer;
-    const expected = this.expectsOwnReply()
-      ? nextOwnRequest?.command?.tag
+    const { nextInternalRequest, sequence } = link.writer;
+    const expected = this.expectsInternalReply()
+      ? nextInternalRequest?.command?.tag
       : sequence?.expectedTag(this.refused?.next ?? queue.head);
     if (tag !== expected)
       this.events.onMismatch(
@@ -159,24 +159,24 @@ export class ReplyRouter implements ReplyReader {
       );
   }
 
-  private expectsOwnReply(): boolean {
-    const request = this.link.writer.nextOwnRequest;
+  private expectsInternalReply(): boolean {
+    const request = this.link.writer.nextInternalRequest;
     return request !== null && request.before <= (this.refused?.next ?? this.queue.head);
   }
 
   private route(reply: Buffer): void {
     const { link, queue, events } = this;
-    const { replies, state } = this.conversation;
+    const { replies, state } = this.clientContext;
     // A full server may answer a request of the proxy before it has decided about the connection.
-    const mayBeRejection = !this.hasReplied || this.expectsOwnReply();
+    const mayBeRejection = !this.hasReplied || this.expectsInternalReply();
     this.hasReplied = true;
     if (queue.hasSettled && queue.head < queue.sent) replies.deliverSettled(queue.sent);
     if (link.isClosed) return;
     const isError = isErrorReply(reply);
     if (mayBeRejection && isRejection(reply)) events.onRejected(reply);
     else if (isError && this.replacesAllReplies(reply)) link.giveUp(errorTextOf(reply));
-    else if (this.isUnasked(reply)) this.passUnasked(reply);
-    else if (this.expectsOwnReply()) link.writer.answerOwnRequest(reply);
+    else if (this.isUnsolicited(reply)) this.passUnsolicited(reply);
+    else if (this.expectsInternalReply()) link.writer.completeInternalRequest(reply);
     else if (isError && this.isProtocolError(reply)) events.onProtocolError(reply);
     else if (this.refused !== null) this.addRefused(this.refused, reply);
     else if (queue.head === queue.sent)
@@ -190,21 +190,21 @@ export class ReplyRouter implements ReplyReader {
    */
   private replacesAllReplies(reply: Buffer): boolean {
     if (!isUnconfirmed(reply) || this.session.isAttached) return false;
-    return !this.answersScript() || !this.queue.bytesOf(this.queue.head).includes('UNCONFIRMED');
+    return !this.isScriptReply() || !this.queue.bytesOf(this.queue.head).includes('UNCONFIRMED');
   }
 
   private isProtocolError(reply: Buffer): boolean {
-    return beginningOf(reply).startsWith(PROTOCOL_ERROR) && !this.answersScript();
+    return beginningOf(reply).startsWith(PROTOCOL_ERROR) && !this.isScriptReply();
   }
 
-  private answersScript(): boolean {
+  private isScriptReply(): boolean {
     const { queue } = this;
     const number = this.refused?.next ?? queue.head;
     return number < queue.sent && isScriptCall(queue.kindOf(number), queue.bytesOf(number));
   }
 
-  private isUnasked(reply: Buffer): boolean {
-    const { state, lane } = this.conversation;
+  private isUnsolicited(reply: Buffer): boolean {
+    const { state, lane } = this.clientContext;
     const type: ReplyType = reply[0];
     if (lane?.isForcedUnsubscription(reply) === true) return true;
     if (type === ReplyType.Push) return confirmationIn(reply) === null;
@@ -212,15 +212,15 @@ export class ReplyRouter implements ReplyReader {
     return state.protocol === 2 && state.isSubscribed && isMessage(reply);
   }
 
-  private passUnasked(reply: Buffer): void {
-    const { state, replies } = this.conversation;
-    state.place?.count(reply);
+  private passUnsolicited(reply: Buffer): void {
+    const { state, replies } = this.clientContext;
+    state.messagePosition?.count(reply);
     replies.pass(reply);
   }
 
   private onReplyToCommand(reply: Buffer, isError: boolean): void {
     const { queue } = this;
-    const { replies } = this.conversation;
+    const { replies } = this.clientContext;
     if (isError && this.isRefusal(reply)) {
       const text = errorTextOf(asSimpleError(reply));
       this.refused = { text, replies: new Map(), next: queue.head, totalBytes: 0 };
@@ -229,11 +229,11 @@ export class ReplyRouter implements ReplyReader {
     }
     const confirmation = queue.kindOf(queue.head) === Kind.Subscription ? confirmationIn(reply) : null;
     if (confirmation !== null) replies.confirm(confirmation, reply);
-    else replies.answer(this.events.replyInPlaceOf(asSimpleError(reply)), this.link.term.cursorTag);
+    else replies.respond(this.events.translateReply(asSimpleError(reply)), this.link.incarnation.cursorTag);
   }
 
   private isRefusal(reply: Buffer): boolean {
-    const { route, queue, state, refusals } = this.conversation;
+    const { route, queue, state, refusals } = this.clientContext;
     const kind = queue.kindOf(queue.head);
     if (
       this.hasInterrupted &&
@@ -251,7 +251,7 @@ export class ReplyRouter implements ReplyReader {
 
   /** Collects a reply after a refusal, and closes the link when no further reply can be expected. */
   private addRefused(refused: Refused, reply: Buffer): void {
-    const { queue, context } = this.conversation;
+    const { queue, context } = this.clientContext;
     refused.replies.set(refused.next++, Buffer.from(reply));
     refused.totalBytes += reply.length;
     while (queue.settled.has(refused.next)) refused.next++;

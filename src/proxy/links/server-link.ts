@@ -6,16 +6,16 @@ import { Output, type ReplyOutput } from '../framing/output.js';
 import { ReplyScanner, ReplyType } from '../framing/reply-scanner.js';
 import { INCOMPLETE, INVALID } from '../framing/scanner.js';
 import { KEEP_ALIVE_SECONDS } from '../servers/link-handshake.js';
-import type { ProxyLink } from '../servers/proxy-link.js';
-import type { Term, WatchedServer } from '../servers/watched-server.js';
-import type { Conversation } from '../state/conversation.js';
+import type { ProxyLink } from '../servers/shared-link.js';
+import type { ServerIncarnation, WatchedServer } from '../servers/watched-server.js';
+import type { ClientContext } from '../state/client-context.js';
 import { LinkWriter } from './link-writer.js';
-import type { EndCause } from './verdicts.js';
+import type { EndCause } from './link-diagnosis.js';
 
 /**
  * The limit for reading a dropped link to its end: more than the window of a virtual connection, or the buffers of two sockets, can hold.
  */
-const MOST_REST_BYTES = 16 * 1024 * 1024;
+const MAX_REMAINDER_BYTES = 16 * 1024 * 1024;
 
 export interface ReplyReader {
   onReply(bytes: Buffer, start: number, end: number): void;
@@ -38,7 +38,7 @@ export interface LinkOwner {
 }
 
 export class ServerLink<Reader extends ReplyReader = ReplyReader> implements ConnectionHandler {
-  readonly term: Term;
+  readonly incarnation: ServerIncarnation;
   readonly writer: LinkWriter;
   readonly createdAtMs: number;
   isClosed = false;
@@ -67,19 +67,19 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   private scannedBytes = 0;
   private hasAnnouncedEnd = false;
   /** How much more input is read without pausing; null until {@link readRemainder}. */
-  private restBytes: number | null = null;
+  private remainderBytes: number | null = null;
   /** In tunnel mode: receives all input uninspected, except the notices for a subscriber. */
   private tunnel: ReplyOutput | null = null;
 
   constructor(
-    { context, name, queue }: Conversation,
+    { context, name, queue }: ClientContext,
     readonly server: WatchedServer,
     private readonly owner: LinkOwner,
     readerFor: (link: ServerLink) => Reader,
   ) {
     const { platform, memory } = context;
     this.context = context;
-    this.term = server.term;
+    this.incarnation = server.incarnation;
     this.createdAtMs = platform.clock.monotonicMs();
     this.partial = new ByteQueue(memory);
     const { connection, carrier } = context.links.connect(context, server, name, this);
@@ -99,7 +99,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
   }
 
   setPaused(shouldPause: boolean): void {
-    const isPaused = shouldPause && !this.mayReadRest;
+    const isPaused = shouldPause && !this.mayReadRemainder;
     if (isPaused === this.isPaused) return;
     this.isPaused = isPaused;
     if (isPaused) this.connection.pause();
@@ -110,8 +110,8 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
    * Reads to the end of a connection that the server has dropped. A paused link would never see the close, because it follows the unread
    * input.
    */
-  readRest(): void {
-    this.restBytes ??= MOST_REST_BYTES;
+  readRemainder(): void {
+    this.remainderBytes ??= MAX_REMAINDER_BYTES;
     this.owner.onProgress();
   }
 
@@ -153,7 +153,7 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     if (this.isClosed) return;
     this.hasHeard = true;
     this.receivedBytes += chunk.length;
-    if (this.restBytes !== null) this.restBytes -= chunk.length;
+    if (this.remainderBytes !== null) this.remainderBytes -= chunk.length;
     if (this.tunnel !== null && !this.isListener) {
       this.tunnel.add(chunk);
     } else if (partial.end === 0) {
@@ -184,9 +184,11 @@ export class ServerLink<Reader extends ReplyReader = ReplyReader> implements Con
     this.owner.onProgress();
   }
 
-  private get mayReadRest(): boolean {
+  private get mayReadRemainder(): boolean {
     const { memory, settings } = this.context;
-    return this.restBytes !== null && this.restBytes > 0 && memory.usedBytes <= settings.maxTotalBytes;
+    return (
+      this.remainderBytes !== null && this.remainderBytes > 0 && memory.usedBytes <= settings.maxTotalBytes
+    );
   }
 
   /** Passes on the replies in `bytes[first, end)`, of which those before `from` are scanned. Returns the start of the rest. */

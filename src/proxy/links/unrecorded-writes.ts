@@ -7,7 +7,7 @@ export class UnrecordedWrites {
   private first = NONE;
   private last = NONE;
 
-  noteSent(number: number): void {
+  onSent(number: number): void {
     if (this.first === NONE) this.first = number;
     this.last = number;
   }
@@ -16,7 +16,7 @@ export class UnrecordedWrites {
    * Whether a write has received its reply since the last call.
    * @param head the first command without a reply
    */
-  takeAnswered(head: number): boolean {
+  takeAcknowledged(head: number): boolean {
     if (this.first === NONE || this.first >= head) return false;
     this.first = this.last < head ? NONE : head;
     return true;

@@ -13,42 +13,47 @@
  * case the client is disconnected too. Otherwise a new link follows after a backoff (`resting`).
  *
  * The new link logs in and sends SESSION RESUME (link-setup.ts). `settle` then gives each command in flight its stored reply, queues it to
- * be resent, or fails it with an unknown outcome (in-flight/fates.ts). Before the link carries new commands, the setup verifies that the
+ * be resent, or fails it with an unknown outcome (in-flight/dispositions.ts). Before the link carries new commands, the setup verifies that the
  * master has the client's acknowledged writes, and restores the state of the connection.
  */
 import type { Timer } from '../../base/platform/platform.js';
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
-import { failUpTo, settleInFlight, type LostLink, type SessionReport } from '../in-flight/settlement.js';
+import {
+  failUpTo,
+  settleInFlight,
+  type LostLink,
+  type SessionReport,
+} from '../in-flight/settle-in-flight.js';
 import { StrandedCommands } from '../in-flight/stranded-commands.js';
-import { noMaster } from '../own-replies.js';
+import { noMaster } from '../proxy-replies.js';
 import type { WatchedServer } from '../servers/watched-server.js';
 import { ProxySession } from '../sessions/proxy-session.js';
-import { noteWaitForServer } from '../state/blocked-command.js';
-import { hasCommands, isListening, isOverLimit, type Conversation } from '../state/conversation.js';
+import { startBlockingTimeout } from '../state/blocked-command.js';
+import { hasCommands, isListening, isOverLimit, type ClientContext } from '../state/client-context.js';
 import { Drain } from './drain.js';
-import { Inquiry } from './inquiry.js';
-import { Leg, type LegOwner } from './leg.js';
+import { DisconnectCheck } from './disconnect-check.js';
+import { ActiveLink, type ActiveLinkOwner } from './active-link.js';
 import { LinkSetup, type SetupOwner } from './link-setup.js';
-import { Patience } from './patience.js';
+import { RetryPolicy } from './retry-policy.js';
 import { UnsentWrites } from './unsent-writes.js';
-import type { EndCause } from './verdicts.js';
+import type { EndCause } from './link-diagnosis.js';
 
 type LinkState =
-  | { readonly phase: 'unlinked'; readonly leg: null }
+  | { readonly phase: 'unlinked'; readonly activeLink: null }
   /** The link has ended. Its server confirms its role, and reveals whether it closed the link on purpose. */
-  | { readonly phase: 'inquiring'; readonly leg: null; readonly inquiry: Inquiry }
-  | { readonly phase: 'resting'; readonly leg: null; readonly timer: Timer }
+  | { readonly phase: 'inquiring'; readonly activeLink: null; readonly disconnectCheck: DisconnectCheck }
+  | { readonly phase: 'resting'; readonly activeLink: null; readonly timer: Timer }
   /** The link connects, settles the commands of the previous one, and restores the state of the connection. */
-  | { readonly phase: 'preparing'; readonly leg: Leg }
-  | { readonly phase: 'ready'; readonly leg: Leg }
+  | { readonly phase: 'preparing'; readonly activeLink: ActiveLink }
+  | { readonly phase: 'ready'; readonly activeLink: ActiveLink }
   /** No new command is sent. A `leaving` link closes after its last reply; a `holding` one may become ready again. */
-  | { readonly phase: 'holding' | 'leaving'; readonly leg: Leg; readonly drain: Drain }
+  | { readonly phase: 'holding' | 'leaving'; readonly activeLink: ActiveLink; readonly drain: Drain }
   /** Bytes are forwarded uninspected, and the client is closed with its link. */
-  | { readonly phase: 'tunnel'; readonly leg: Leg }
-  | { readonly phase: 'closed'; readonly leg: null };
+  | { readonly phase: 'tunnel'; readonly activeLink: ActiveLink }
+  | { readonly phase: 'closed'; readonly activeLink: null };
 
-const UNLINKED: LinkState = { phase: 'unlinked', leg: null };
+const UNLINKED: LinkState = { phase: 'unlinked', activeLink: null };
 const CONFIRMATION_DELAY_MS = 10;
 const NO_IDENTITY = 'its login, database or another part of its state is in doubt';
 
@@ -58,7 +63,7 @@ export interface UpstreamOwner {
   /** Whether the client has closed its side. */
   readonly hasEnded: boolean;
   /** Whether the client had waited so long before closing that it has probably timed out. */
-  readonly hasGivenUp: boolean;
+  readonly hasTimedOut: boolean;
   /** Called at the end of each event that does not come from the client. */
   advance(): void;
   /** @param lastReply sent after all others */
@@ -67,12 +72,12 @@ export interface UpstreamOwner {
   onMismatch(detail: string): void;
 }
 
-export class Upstream implements LegOwner, SetupOwner {
+export class Upstream implements ActiveLinkOwner, SetupOwner {
   /** The commands before this number were in flight when a server was lost. */
   suspectEnd = 0;
   private state: LinkState = UNLINKED;
   /** The link while the phase is `ready`, cached for the hot path. */
-  private readyLeg: Leg | null = null;
+  private readyLink: ActiveLink | null = null;
   /** The last link, until its commands in flight are settled. */
   lost: LostLink | null = null;
   private stranded: StrandedCommands | null = null;
@@ -85,22 +90,22 @@ export class Upstream implements LegOwner, SetupOwner {
   private isLinkOverdue = false;
   private confirmation: Timer | null = null;
   private readonly session: ProxySession;
-  private readonly patience: Patience;
+  private readonly retryPolicy: RetryPolicy;
   private readonly unsentWrites: UnsentWrites;
-  private readonly maySend = (): boolean => this.usableLeg !== null;
+  private readonly maySend = (): boolean => this.usableLink !== null;
   /** An idle client that has written gets a link, so that a loss of its writes is noticed. */
-  private readonly returnIdle = (): void => {
+  private readonly reconnectIdle = (): void => {
     if (this.state.phase === 'unlinked') this.connect();
   };
 
   constructor(
-    private readonly conversation: Conversation,
+    private readonly clientContext: ClientContext,
     private readonly owner: UpstreamOwner,
   ) {
-    const { context } = conversation;
-    this.session = new ProxySession(conversation);
-    this.unsentWrites = UnsentWrites.of(conversation.route, context.platform.timers);
-    this.patience = new Patience(context, (limitMs) => {
+    const { context } = clientContext;
+    this.session = new ProxySession(clientContext);
+    this.unsentWrites = UnsentWrites.of(clientContext.route, context.platform.timers);
+    this.retryPolicy = new RetryPolicy(context, (limitMs) => {
       this.giveUp(`within ${limitMs} ms`);
       owner.advance();
     });
@@ -110,8 +115,8 @@ export class Upstream implements LegOwner, SetupOwner {
     return this.state.phase;
   }
 
-  get leg(): Leg | null {
-    return this.state.leg;
+  get activeLink(): ActiveLink | null {
+    return this.state.activeLink;
   }
 
   get hasLostCommands(): boolean {
@@ -119,72 +124,73 @@ export class Upstream implements LegOwner, SetupOwner {
   }
 
   /** The link on which new commands can be sent; null if they have to wait. */
-  get usableLeg(): Leg | null {
-    const { readyLeg } = this;
-    return readyLeg === null || readyLeg.isRefused ? null : readyLeg;
+  get usableLink(): ActiveLink | null {
+    const { readyLink } = this;
+    return readyLink === null || readyLink.isRefused ? null : readyLink;
   }
 
   /** Whether commands wait for a master, and not just for a connection or the end of a short hold. */
   get hasNoServer(): boolean {
-    const { route } = this.conversation;
-    const isLinked = this.state.leg !== null && this.state.phase !== 'preparing';
-    return !isLinked && !route.isHolding && (this.patience.attempts > 1 || route.choose() === null);
+    const { route } = this.clientContext;
+    const isLinked = this.state.activeLink !== null && this.state.phase !== 'preparing';
+    return !isLinked && !route.isHolding && (this.retryPolicy.attempts > 1 || route.choose() === null);
   }
 
   /** Sends what can be sent, and takes the next step towards a usable link. */
   advance(): void {
-    const { queue, replies, writes } = this.conversation;
-    this.noteAcknowledged();
+    const { queue, replies, writes } = this.clientContext;
+    this.recordAcknowledged();
     if (this.stranded !== null && this.mustDrop(this.stranded)) return this.owner.close();
-    if (this.owner.hasEnded && !queue.isEmpty) this.state.leg?.link.announceEnd();
+    if (this.owner.hasEnded && !queue.isEmpty) this.state.activeLink?.link.announceEnd();
     if ((queue.sent < queue.tail || queue.hasSettled) && !this.unsentWrites.holds(this.owner))
-      this.usableLeg?.sendCommands(this.maySend);
+      this.usableLink?.sendCommands(this.maySend);
     if (this.owner.hasEnded) this.trackUnsentWrites();
-    const leg = this.usableLeg;
-    if (leg !== null) {
-      if (queue.hasPartial) leg.sender.sendAhead();
-      if (leg.link.receivedBytes > this.conversation.context.knobs.proxyUnconfirmedBytes)
-        this.confirmSoon(leg);
+    const activeLink = this.usableLink;
+    if (activeLink !== null) {
+      if (queue.hasPartial) activeLink.sender.sendAhead();
+      if (activeLink.link.receivedBytes > this.clientContext.context.knobs.proxyUnconfirmedBytes)
+        this.confirmSoon(activeLink);
       return;
     }
-    if (this.state.phase === 'tunnel') return this.state.leg.link.writer.flush();
-    if (this.state.leg?.isDrained === true && this.state.phase !== 'preparing') writes.askForOffset();
+    if (this.state.phase === 'tunnel') return this.state.activeLink.link.writer.flush();
+    if (this.state.activeLink?.isDrained === true && this.state.phase !== 'preparing') writes.requestOffset();
     if (this.lost === null && this.state.phase !== 'preparing') replies.deliverSettled(Infinity);
-    if (this.state.phase === 'leaving' && this.state.leg.isDrained) this.lose('the client has left it');
+    if (this.state.phase === 'leaving' && this.state.activeLink.isDrained)
+      this.dropLink('the client has left it');
     const { phase } = this.state;
-    if (phase !== 'closed') noteWaitForServer(this.conversation);
+    if (phase !== 'closed') startBlockingTimeout(this.clientContext);
     if (phase === 'closed' || phase === 'leaving') return;
-    if (hasCommands(this.conversation)) this.patience.startWaiting(queue.head);
-    else this.patience.stopWaiting();
+    if (hasCommands(this.clientContext)) this.retryPolicy.startWaiting(queue.head);
+    else this.retryPolicy.stopWaiting();
     if (phase === 'unlinked' && this.needsLink) this.connect();
   }
 
   /** Called each second. */
   tick(): void {
     const { state } = this;
-    state.leg?.link.trim();
-    this.conversation.writes.tick();
-    if (state.leg?.isOrphaned === true) this.lose('it has restarted');
-    else if (state.phase === 'preparing') state.leg.watch.tick('setup');
-    else if (state.phase === 'inquiring') state.inquiry.advance();
-    else if (state.leg === null) this.awaitReturn();
-    else if (state.phase !== 'tunnel') state.leg.tick();
+    state.activeLink?.link.trim();
+    this.clientContext.writes.tick();
+    if (state.activeLink?.isOrphaned === true) this.dropLink('it has restarted');
+    else if (state.phase === 'preparing') state.activeLink.watch.tick('setup');
+    else if (state.phase === 'inquiring') state.disconnectCheck.advance();
+    else if (state.activeLink === null) this.scheduleIdleReconnect();
+    else if (state.phase !== 'tunnel') state.activeLink.tick();
   }
 
   onRouteChange(): void {
     const { state } = this;
     if (state.phase === 'resting') this.enter(UNLINKED);
-    if (state.phase === 'inquiring') state.inquiry.advance();
-    if (state.leg === null) return;
-    const verdict = this.conversation.route.verdictOn(state.leg.link.server);
-    if (state.leg.isOrphaned) this.lose('it has restarted');
-    else if (state.phase !== 'preparing' && state.phase !== 'tunnel') this.obey(verdict);
-    else if (verdict === 'leave') this.lose('it is not the right server any more');
+    if (state.phase === 'inquiring') state.disconnectCheck.advance();
+    if (state.activeLink === null) return;
+    const verdict = this.clientContext.route.verdictOn(state.activeLink.link.server);
+    if (state.activeLink.isOrphaned) this.dropLink('it has restarted');
+    else if (state.phase !== 'preparing' && state.phase !== 'tunnel') this.applyVerdict(verdict);
+    else if (verdict === 'leave') this.dropLink('it is not the right server any more');
   }
 
   /** Called when the connection that receives this client's invalidations has ended. */
   onReceiverLost(): void {
-    if (this.state.phase === 'preparing') this.lose('the receiver of the invalidations was disconnected');
+    if (this.state.phase === 'preparing') this.dropLink('the receiver of the invalidations was disconnected');
     else this.leave(null);
   }
 
@@ -193,42 +199,42 @@ export class Upstream implements LegOwner, SetupOwner {
    * @param limit the limit that was reached
    */
   giveUp(limit: string): void {
-    const { conversation } = this;
-    const { queue, route, context, replies } = conversation;
+    const { clientContext } = this;
+    const { queue, route, context, replies } = clientContext;
     const problem = context.outage ?? (route.choose() === null ? route.problem : this.problem);
     // Drop a link that is being prepared, because these errors change the state that it has restored.
-    this.lose('it does not answer');
+    this.dropLink('it does not answer');
     this.settle(null);
     if (this.state.phase === 'closed') return;
     const error = noMaster(limit, problem === '' ? 'The master does not answer.' : problem);
     const fail = (end: number): void => {
-      const { count, keepsIdentity } = failUpTo(conversation, end, error);
+      const { count, keepsIdentity } = failUpTo(clientContext, end, error);
       context.counters.expiredCommands += count;
       replies.deliverSettled(Infinity);
       if (!keepsIdentity) this.abandon(NO_IDENTITY);
     };
-    this.patience.reset();
+    this.retryPolicy.reset();
     fail(queue.tail);
     // An incomplete command fails only if it is too large by itself. A small one may be a MULTI or SELECT that later commands rely on.
-    if (this.phase !== 'closed' && queue.hasPartial && isOverLimit(conversation)) fail(queue.tail + 1);
+    if (this.phase !== 'closed' && queue.hasPartial && isOverLimit(clientContext)) fail(queue.tail + 1);
   }
 
   close(): void {
-    const { leg } = this.state;
-    this.noteAcknowledged();
-    if (leg !== null) this.session.end(leg.link);
-    leg?.link.close();
+    const { activeLink } = this.state;
+    this.recordAcknowledged();
+    if (activeLink !== null) this.session.end(activeLink.link);
+    activeLink?.link.close();
     this.unsentWrites.remove(this.owner);
     this.confirmation?.cancel();
-    this.enter({ phase: 'closed', leg: null });
-    this.patience.reset();
+    this.enter({ phase: 'closed', activeLink: null });
+    this.retryPolicy.reset();
   }
 
   // The following methods handle the events of a link's components.
 
   onConnected(): void {
-    const { leg } = this.state;
-    if (leg !== null) new LinkSetup(this.conversation, leg.link, this.session, this).start();
+    const { activeLink } = this.state;
+    if (activeLink !== null) new LinkSetup(this.clientContext, activeLink.link, this.session, this).start();
   }
 
   onProgress(): void {
@@ -236,22 +242,22 @@ export class Upstream implements LegOwner, SetupOwner {
   }
 
   onReady(): void {
-    const { leg } = this.state;
-    if (leg === null) return;
-    const { peer, route } = this.conversation;
-    this.enter({ phase: 'ready', leg });
+    const { activeLink } = this.state;
+    if (activeLink === null) return;
+    const { peer, route } = this.clientContext;
+    this.enter({ phase: 'ready', activeLink });
     this.hasBeenReady = true;
-    this.patience.onLinkReady();
-    leg.sender.takeOverState();
-    peer.onLinkReady(leg.link);
-    this.obey(route.verdictOn(leg.link.server));
+    this.retryPolicy.onLinkReady();
+    activeLink.sender.adoptState();
+    peer.onLinkReady(activeLink.link);
+    this.applyVerdict(route.verdictOn(activeLink.link.server));
   }
 
   onRejected(reply: Buffer): void {
-    const { queue } = this.conversation;
+    const { queue } = this.clientContext;
     if (queue.head === 0) return this.owner.close(reply);
     queue.rewind();
-    this.lose(errorTextOf(reply));
+    this.dropLink(errorTextOf(reply));
   }
 
   onProtocolError(reply: Buffer): void {
@@ -259,50 +265,55 @@ export class Upstream implements LegOwner, SetupOwner {
   }
 
   onMismatch(detail: string): void {
-    const { leg } = this.state;
-    if (leg !== null) this.owner.onMismatch(`${leg.link.server.name}: ${detail}`);
+    const { activeLink } = this.state;
+    if (activeLink !== null) this.owner.onMismatch(`${activeLink.link.server.name}: ${detail}`);
   }
 
   /** Handles the end of a link. Its commands in flight are settled when the next link is connected. */
   onEnded(cause: EndCause, reason: string): void {
-    const { leg, phase } = this.state;
-    if (leg === null) return;
-    const { conversation } = this;
-    const { queue, replies, peer, state } = conversation;
-    const { link } = leg;
+    const { activeLink, phase } = this.state;
+    if (activeLink === null) return;
+    const { clientContext } = this;
+    const { queue, replies, peer, state } = clientContext;
+    const { link } = activeLink;
     if (phase === 'tunnel') return this.owner.close();
     if (link.isStreaming || this.isShutdownInFlight()) return this.abandon(`${link.server.name}: ${reason}`);
     if (state.isMonitor)
       return this.abandon(`its MONITOR would miss commands. ${link.server.name}: ${reason}`);
     if (peer.hasUnknownTrackers)
       return this.abandon('the trackers that redirect to it do not use this proxy');
-    this.noteAcknowledged();
+    this.recordAcknowledged();
     replies.output.flush();
     replies.restartCommand();
-    if (phase !== 'preparing') this.lost = leg.remains(cause, this.suspectEnd);
-    if (this.stranded?.areAnswered !== false)
-      this.stranded = StrandedCommands.on(leg, phase === 'preparing', queue);
-    state.hasWrittenElsewhere ||= leg.sender.hasWritten;
-    if (leg.sender.hasUnconfirmedWrites) state.doubtedTerm ??= link.term;
+    if (phase !== 'preparing') this.lost = activeLink.toLostLink(cause, this.suspectEnd);
+    if (this.stranded?.haveReplies !== false)
+      this.stranded = StrandedCommands.on(activeLink, phase === 'preparing', queue);
+    state.hasWrittenElsewhere ||= activeLink.sender.hasWritten;
+    if (activeLink.sender.hasUnconfirmedWrites) state.doubtedIncarnation ??= link.incarnation;
     this.problem = `${link.server.name}: ${reason.replace(/\.$/, '')}.`;
-    this.patience.onLinkLost(queue.head);
-    const mayBeOnPurpose = cause !== 'given up' && phase === 'ready' && !leg.isRefused;
-    const ending = {
+    this.retryPolicy.onLinkLost(queue.head);
+    const mayBeDeliberate = cause !== 'given up' && phase === 'ready' && !activeLink.isRefused;
+    const disconnect = {
       cause,
-      wasListening: isListening(conversation),
-      wasSlow: leg.watch.wasSlow || this.owner.isSlow,
-      wasIdle: leg.watch.wasIdle && leg.isDrained && link.writer.nextOwnRequest === null,
-      repeats: leg.isDrained ? 0 : this.patience.attempts,
+      wasListening: isListening(clientContext),
+      wasSlow: activeLink.watch.wasSlow || this.owner.isSlow,
+      wasIdle: activeLink.watch.wasIdle && activeLink.isDrained && link.writer.nextInternalRequest === null,
+      repeats: activeLink.isDrained ? 0 : this.retryPolicy.attempts,
     };
-    const inquiry = new Inquiry(conversation, leg, mayBeOnPurpose ? ending : null, (purpose) => {
-      this.onInquired(link.server, purpose);
-    });
+    const disconnectCheck = new DisconnectCheck(
+      clientContext,
+      activeLink,
+      mayBeDeliberate ? disconnect : null,
+      (disconnectReason) => {
+        this.onDisconnectChecked(link.server, disconnectReason);
+      },
+    );
     queue.rewind();
     this.session.onLinkEnded();
     link.close();
-    this.enter({ phase: 'inquiring', leg: null, inquiry });
+    this.enter({ phase: 'inquiring', activeLink: null, disconnectCheck });
     peer.onLinkLost();
-    inquiry.advance();
+    disconnectCheck.advance();
   }
 
   /**
@@ -311,23 +322,23 @@ export class Upstream implements LegOwner, SetupOwner {
    */
   leave(next: WatchedServer | null): void {
     this.preferred = next;
-    this.obey('leave');
+    this.applyVerdict('leave');
   }
 
   retryAt(next: WatchedServer | null, reason: string): void {
     this.preferred = next;
-    this.lose(reason);
+    this.dropLink(reason);
   }
 
   becomeTunnel(): void {
-    const { leg } = this.state;
-    if (leg === null) return;
-    const { queue, replies } = this.conversation;
-    this.session.end(leg.link);
-    this.enter({ phase: 'tunnel', leg });
-    leg.link.tunnelTo(replies.output);
-    leg.link.writer.beginTunnel();
-    leg.link.writer.flush();
+    const { activeLink } = this.state;
+    if (activeLink === null) return;
+    const { queue, replies } = this.clientContext;
+    this.session.end(activeLink.link);
+    this.enter({ phase: 'tunnel', activeLink });
+    activeLink.link.tunnelTo(replies.output);
+    activeLink.link.writer.beginTunnel();
+    activeLink.link.writer.flush();
     queue.free();
   }
 
@@ -336,15 +347,16 @@ export class Upstream implements LegOwner, SetupOwner {
    * @param session null if no master has reported their outcome
    */
   settle(session: SessionReport | null): void {
-    const { conversation, lost } = this;
+    const { clientContext, lost } = this;
     const source = session ?? lost;
     if (source === null) return;
     this.lost = null;
-    const nextTerm = this.state.leg?.link.term ?? null;
-    if (lost !== null && lost.term !== nextTerm && lost.replies.size === 0) this.suspectEnd = lost.sentEnd;
-    const keepsIdentity = settleInFlight(conversation, { link: lost, session, nextTerm });
-    conversation.replies.settledCursorTag = source.term.cursorTag;
-    conversation.replies.deliverSettled(Infinity);
+    const nextIncarnation = this.state.activeLink?.link.incarnation ?? null;
+    if (lost !== null && lost.incarnation !== nextIncarnation && lost.replies.size === 0)
+      this.suspectEnd = lost.sentEnd;
+    const keepsIdentity = settleInFlight(clientContext, { link: lost, session, nextIncarnation });
+    clientContext.replies.settledCursorTag = source.incarnation.cursorTag;
+    clientContext.replies.deliverSettled(Infinity);
     if (!keepsIdentity) this.abandon(NO_IDENTITY);
   }
 
@@ -354,16 +366,16 @@ export class Upstream implements LegOwner, SetupOwner {
 
   /** Closes a client that the proxy cannot continue. */
   abandon(reason: string): void {
-    const { context, name } = this.conversation;
+    const { context, name } = this.clientContext;
     if (this.state.phase !== 'closed') context.log.notice(`Closing the client ${name}: ${reason}`);
     this.owner.close();
   }
 
   /** An idle client gets a new link only with its next command, so that a new master is not flooded with connections. */
   private get needsLink(): boolean {
-    const { conversation } = this;
+    const { clientContext } = this;
     if (!this.hasBeenReady || this.lost !== null) return true;
-    return hasCommands(conversation) || isListening(conversation);
+    return hasCommands(clientContext) || isListening(clientContext);
   }
 
   /**
@@ -371,15 +383,15 @@ export class Upstream implements LegOwner, SetupOwner {
    * the replies to the commands that have run.
    */
   private mustDrop(stranded: StrandedCommands): boolean {
-    const leg = this.usableLeg;
-    if (stranded.areAnswered) this.stranded = null;
-    return this.owner.hasEnded && leg !== null && stranded.wouldMoveWith(leg);
+    const activeLink = this.usableLink;
+    if (stranded.haveReplies) this.stranded = null;
+    return this.owner.hasEnded && activeLink !== null && stranded.wouldMoveWith(activeLink);
   }
 
   private trackUnsentWrites(): void {
-    const isBackedUp = !this.isLinkOverdue && (this.readyLeg?.link.bufferedBytes ?? 0) > 0;
+    const isBackedUp = !this.isLinkOverdue && (this.readyLink?.link.bufferedBytes ?? 0) > 0;
     const isHolding =
-      this.hasAbandonedWrites || (isBackedUp && this.hasWritesFrom(this.conversation.queue.head));
+      this.hasAbandonedWrites || (isBackedUp && this.hasWritesFrom(this.clientContext.queue.head));
     if (isHolding) this.unsentWrites.add(this.owner, () => this.onWritesOverdue());
     else this.unsentWrites.remove(this.owner);
   }
@@ -393,100 +405,100 @@ export class Upstream implements LegOwner, SetupOwner {
 
   private get hasAbandonedWrites(): boolean {
     return (
-      this.owner.hasGivenUp &&
+      this.owner.hasTimedOut &&
       this.state.phase !== 'closed' &&
-      this.hasWritesFrom(this.conversation.queue.sent)
+      this.hasWritesFrom(this.clientContext.queue.sent)
     );
   }
 
   private hasWritesFrom(first: number): boolean {
-    const { queue } = this.conversation;
+    const { queue } = this.clientContext;
     let number = first;
     while (number < queue.tail && effectOf(queue.kindOf(number)) === Effect.None) number++;
     return number < queue.tail;
   }
 
-  private awaitReturn(): void {
-    const { context, route, writes, lane } = this.conversation;
+  private scheduleIdleReconnect(): void {
+    const { context, route, writes, lane } = this.clientContext;
     const master = lane?.hasNoSlots === true ? null : route.choose();
     if (this.session.hasWrites || (master !== null && writes.areInDoubtAt(master)))
-      context.idleReturns.add(this.returnIdle);
+      context.idleReconnects.add(this.reconnectIdle);
   }
 
-  private noteAcknowledged(): void {
-    const { leg } = this.state;
-    if (leg === null) return;
-    const { queue, route, writes } = this.conversation;
-    const hasUnrecorded = leg.sender.unrecordedWrites.takeAnswered(queue.head);
-    if ((this.session.takeNewWrites() || hasUnrecorded) && !route.isReadOnly) writes.note(leg.link);
+  private recordAcknowledged(): void {
+    const { activeLink } = this.state;
+    if (activeLink === null) return;
+    const { queue, route, writes } = this.clientContext;
+    const hasUnrecorded = activeLink.sender.unrecordedWrites.takeAcknowledged(queue.head);
+    if ((this.session.takeNewWrites() || hasUnrecorded) && !route.isReadOnly) writes.record(activeLink.link);
   }
 
   /**
    * Confirms the received replies after a short delay. A client that has all its replies probably sends its next command soon, and a
    * confirmation sent with it costs no extra write.
    */
-  private confirmSoon({ link, isDrained }: Leg): void {
+  private confirmSoon({ link, isDrained }: ActiveLink): void {
     if (!isDrained) return this.session.confirmIfIdle(link);
     if (!this.session.isAttached) return;
-    this.confirmation ??= this.conversation.context.platform.timers.after(CONFIRMATION_DELAY_MS, () => {
-      const leg = this.usableLeg;
+    this.confirmation ??= this.clientContext.context.platform.timers.after(CONFIRMATION_DELAY_MS, () => {
+      const activeLink = this.usableLink;
       this.confirmation = null;
-      if (leg !== null) this.session.confirmIfIdle(leg.link);
+      if (activeLink !== null) this.session.confirmIfIdle(activeLink.link);
     });
   }
 
   private enter(next: LinkState): void {
     const { state } = this;
     this.state = next;
-    this.readyLeg = next.phase === 'ready' ? next.leg : null;
-    this.conversation.context.idleReturns.remove(this.returnIdle);
-    if (state.phase === 'inquiring') state.inquiry.cancel();
+    this.readyLink = next.phase === 'ready' ? next.activeLink : null;
+    this.clientContext.context.idleReconnects.remove(this.reconnectIdle);
+    if (state.phase === 'inquiring') state.disconnectCheck.cancel();
     else if (state.phase === 'resting') state.timer.cancel();
     else if (state.phase === 'holding' || state.phase === 'leaving') state.drain.cancel();
   }
 
   private connect(): void {
-    const { conversation, preferred } = this;
-    const { route } = conversation;
+    const { clientContext, preferred } = this;
+    const { route } = clientContext;
     const server = preferred !== null && route.verdictOn(preferred) === 'use' ? preferred : route.choose();
     if (server === null) return;
     this.preferred = null;
-    this.enter({ phase: 'preparing', leg: new Leg(conversation, this.session, server, this) });
+    this.enter({ phase: 'preparing', activeLink: new ActiveLink(clientContext, this.session, server, this) });
   }
 
-  private lose(reason: string): void {
+  private dropLink(reason: string): void {
     this.onEnded('given up', reason);
   }
 
-  private onInquired(server: WatchedServer, purpose: string | null): void {
-    const { context, route, lane } = this.conversation;
-    if (purpose !== null && lane?.outlasts(purpose) !== true)
-      return this.abandon(`${server.name} closed its connection: ${purpose}`);
-    const delayMs = route.verdictOn(server) === 'leave' ? 0 : this.patience.retryDelayMs;
+  private onDisconnectChecked(server: WatchedServer, disconnectReason: string | null): void {
+    const { context, route, lane } = this.clientContext;
+    if (disconnectReason !== null && lane?.survivesDisconnect(disconnectReason) !== true)
+      return this.abandon(`${server.name} closed its connection: ${disconnectReason}`);
+    const delayMs = route.verdictOn(server) === 'leave' ? 0 : this.retryPolicy.retryDelayMs;
     if (delayMs === 0 && !this.needsLink) return this.enter(UNLINKED);
     const wake = (): void => {
       this.enter(UNLINKED);
       this.owner.advance();
     };
-    this.enter({ phase: 'resting', leg: null, timer: context.platform.timers.after(delayMs, wake) });
+    this.enter({ phase: 'resting', activeLink: null, timer: context.platform.timers.after(delayMs, wake) });
   }
 
-  private obey(verdict: 'use' | 'hold' | 'leave'): void {
+  private applyVerdict(verdict: 'use' | 'hold' | 'leave'): void {
     const { state } = this;
     if (state.phase !== 'ready' && state.phase !== 'holding') return;
-    const { leg } = state;
+    const { activeLink } = state;
     if (verdict === 'use') {
-      if (!leg.isRefused) this.patience.onHoldEnded();
-      return this.enter({ phase: 'ready', leg });
+      if (!activeLink.isRefused) this.retryPolicy.onHoldEnded();
+      return this.enter({ phase: 'ready', activeLink });
     }
     if (verdict === 'hold' && state.phase === 'holding') return;
-    const drain = new Drain(this.conversation, leg, verdict === 'leave', this.owner);
-    this.enter({ phase: verdict === 'hold' ? 'holding' : 'leaving', leg, drain });
+    const drain = new Drain(this.clientContext, activeLink, verdict === 'leave', this.owner);
+    this.enter({ phase: verdict === 'hold' ? 'holding' : 'leaving', activeLink, drain });
     drain.step();
   }
 
   private isShutdownInFlight(): boolean {
-    const { queue } = this.conversation;
+    const { queue } = this.clientContext;
     for (let number = queue.head; number < queue.sent; number++) {
       if (queue.kindOf(number) === Kind.Shutdown) return true;
     }

@@ -2,7 +2,7 @@
 import type { ProxyContext } from '../context.js';
 import { errorTextOf, isErrorReply } from '../framing/reply-scanner.js';
 import type { ServerLink } from '../links/server-link.js';
-import type { Conversation } from '../state/conversation.js';
+import type { ClientContext } from '../state/client-context.js';
 import { INVALIDATION_CHANNEL } from '../state/tracking.js';
 
 const GAP = 'NOMESSAGES ';
@@ -18,24 +18,24 @@ export function closesAtGap({ settings }: ProxyContext, isDurable: boolean): boo
 }
 
 /** Asks for places, before the first subscription of a link. */
-export function listen({ state }: Conversation, link: ServerLink): void {
-  if (state.place === null || link.isListener || !link.server.isVedette) return;
+export function listen({ state }: ClientContext, link: ServerLink): void {
+  if (state.messagePosition === null || link.isListener || !link.server.isVedette) return;
   link.isListener = true;
   link.writer.request(['SESSION', 'LISTEN']);
 }
 
 /** The methods of a link's setup that resubscribing needs. */
 interface Setup {
-  ask(command: readonly string[], onReply: (reply: Buffer) => void): void;
-  demand(command: readonly string[], onReply: () => void): void;
+  request(command: readonly string[], onReply: (reply: Buffer) => void): void;
+  requireSuccess(command: readonly string[], onReply: () => void): void;
   abandon(reason: string): void;
 }
 
-export function resubscribe({ context, state }: Conversation, link: ServerLink, setup: Setup): void {
-  const { place, isSubscribed, subscriptions } = state;
+export function resubscribe({ context, state }: ClientContext, link: ServerLink, setup: Setup): void {
+  const { messagePosition, isSubscribed, subscriptions } = state;
   const { name, isDurable, isVedette } = link.server;
-  const resumes = isSubscribed && place?.isKnown === true;
-  place?.onNewLink(resumes);
+  const resumes = isSubscribed && messagePosition?.isKnown === true;
+  messagePosition?.onNewLink(resumes);
   if (!isSubscribed) return;
   const refuse = (cause: string): void => setup.abandon(missedMessages(cause));
   const refuseGap = (): void => refuse('its last server has kept none for it');
@@ -46,19 +46,19 @@ export function resubscribe({ context, state }: Conversation, link: ServerLink, 
   if (!resumes && (onlyInvalidates ? isDurable : closesAtGap(context, isDurable))) return refuseGap();
   // The server may have become durable since the proxy last checked. It then sends a position before it confirms a subscription.
   const checkMode = (): void => {
-    if (!resumes && place?.isKnown === true) refuseGap();
+    if (!resumes && messagePosition?.isKnown === true) refuseGap();
   };
-  link.isListener = resumes || (place !== null && isVedette);
+  link.isListener = resumes || (messagePosition !== null && isVedette);
   if (link.isListener) {
-    setup.ask(['SESSION', 'LISTEN', ...(resumes ? ['PAUSED'] : [])], (reply) => {
+    setup.request(['SESSION', 'LISTEN', ...(resumes ? ['PAUSED'] : [])], (reply) => {
       if (resumes && isErrorReply(reply)) refuse(`${name} keeps none`);
     });
   }
   for (const [command, channels] of Object.entries(subscriptions)) {
-    for (const channel of channels) setup.demand([command, channel], checkMode);
+    for (const channel of channels) setup.requireSuccess([command, channel], checkMode);
   }
   if (resumes) {
-    setup.ask(place.replayCommand, (reply) => {
+    setup.request(messagePosition.replayCommand, (reply) => {
       if (isErrorReply(reply))
         refuse(`${name} cannot send them again: ${errorTextOf(reply).replace(GAP, '')}`);
     });

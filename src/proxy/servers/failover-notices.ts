@@ -49,7 +49,7 @@ export class FailoverNotices {
       pingIntervalMs: INTERVAL_MS,
       retryDelayMs: INTERVAL_MS,
       servers: () => listener.sentinels(),
-      onHint: (sentinel, channel, payload) => this.hear(sentinel, channel, payload),
+      onHint: (sentinel, channel, payload) => this.onMessage(sentinel, channel, payload),
       onListening: () => undefined,
     });
   }
@@ -63,7 +63,7 @@ export class FailoverNotices {
     this.subscriptions.stop();
   }
 
-  private hear(sentinel: HostAndPort, channel: string, payload: string): void {
+  private onMessage(sentinel: HostAndPort, channel: string, payload: string): void {
     if (channel === BEGUN) {
       this.lastCandidate = formatAddress(sentinel);
       const [, , host, port] = payload.split(' ');

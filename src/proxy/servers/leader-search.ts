@@ -3,7 +3,7 @@
  * works, and all servers otherwise.
  */
 import { sameAddress, type HostAndPort } from '../../client/address.js';
-import { ClientConnection, type AnswerCallback } from '../../client/connection.js';
+import { ClientConnection, type ResponseCallback } from '../../client/connection.js';
 import { infoFields, type InfoFields } from '../../client/info.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
@@ -14,38 +14,38 @@ const SEARCH_POLL_MS = 100;
 /** The poll interval while members may still push the master. A thousand searching proxies must not add to the load of a slow one. */
 const BACKUP_POLL_MS = 1000;
 /** The poll interval for a short time after the leader's connection breaks or its response is late, because a successor may appear soon. */
-const HURRIED_POLL_MS = 15;
-const HURRY_MS = 500;
+const FAST_POLL_MS = 15;
+const FAST_POLL_WINDOW_MS = 500;
 /** A leader that has not responded for this long may have been replaced. */
 const SILENCE_MS = 300;
 const TIMEOUT_MS = 1000;
 /** The timeout of the first response, which includes the TCP and TLS handshakes with a possibly distant server. */
 const FIRST_TIMEOUT_MS = 3000;
 
-interface Asked {
+interface PolledServer {
   readonly address: HostAndPort;
   connection: ClientConnection | null;
   /** When the last request was sent. */
-  askedAtMs: number;
+  requestedAtMs: number;
   isAwaited: boolean;
 }
 
 interface Leader {
-  readonly server: Asked;
+  readonly server: PolledServer;
   readonly group: string | undefined;
-  readonly term: number;
+  readonly electionTerm: number;
   /** The leader's last response said that it can acknowledge writes. */
-  isAble: boolean;
+  canAcknowledge: boolean;
 }
 
 export class LeaderSearch {
-  private listed: readonly Asked[] = [];
+  private listed: readonly PolledServer[] = [];
   /** The master of a listed server, if it is a new member that this proxy's list lacks. */
-  private unlisted: Asked | null = null;
+  private unlisted: PolledServer | null = null;
   private leader: Leader | null = null;
   private timer: Timer | null = null;
   private isBackup = false;
-  private hurriesUntilMs = -Infinity;
+  private fastPollUntilMs = -Infinity;
 
   /**
    * @param onLeader called for each response of the leader, with the time of the request
@@ -53,7 +53,7 @@ export class LeaderSearch {
    */
   constructor(
     private readonly context: ProxyContext,
-    private readonly onLeader: (address: HostAndPort, askedAtMs: number) => void,
+    private readonly onLeader: (address: HostAndPort, requestedAtMs: number) => void,
     private readonly lateForMs: (address: HostAndPort) => number,
   ) {}
 
@@ -71,11 +71,11 @@ export class LeaderSearch {
   start(isBackup: boolean): void {
     this.isBackup = isBackup;
     if (this.isRunning) return;
-    this.listed = this.context.settings.durableServers?.().map(notYetAsked) ?? [];
+    this.listed = this.context.settings.durableServers?.().map(notYetPolled) ?? [];
     this.unlisted = null;
     if (this.listed.length < 2) return;
     this.schedule();
-    this.askAll();
+    this.pollAll();
   }
 
   stop(): void {
@@ -86,27 +86,27 @@ export class LeaderSearch {
   }
 
   /** @param gone a server that is polled no more often than in a normal search */
-  private askAll(gone?: Asked): void {
+  private pollAll(gone?: PolledServer): void {
     for (const server of this.servers)
-      if (server !== gone || this.nowMs - server.askedAtMs >= SEARCH_POLL_MS) this.ask(server);
+      if (server !== gone || this.nowMs - server.requestedAtMs >= SEARCH_POLL_MS) this.pollServer(server);
   }
 
-  private get servers(): readonly Asked[] {
+  private get servers(): readonly PolledServer[] {
     return this.unlisted === null ? this.listed : [...this.listed, this.unlisted];
   }
 
-  private get workingLeader(): Asked | null {
-    if (this.leader?.isAble !== true) return null;
+  private get workingLeader(): PolledServer | null {
+    if (this.leader?.canAcknowledge !== true) return null;
     const { server } = this.leader;
-    const isSilent = server.isAwaited && this.nowMs - server.askedAtMs > SILENCE_MS;
+    const isSilent = server.isAwaited && this.nowMs - server.requestedAtMs > SILENCE_MS;
     return isSilent || this.lateForMs(server.address) >= 0 ? null : server;
   }
 
-  private get isHurried(): boolean {
+  private get pollsFast(): boolean {
     if (this.leader === null || this.workingLeader !== null) return false;
     const lateForMs = this.lateForMs(this.leader.server.address);
-    const isAwaited = lateForMs >= 0 && lateForMs < HURRY_MS && this.context.counters.clients > 0;
-    return isAwaited || this.nowMs < this.hurriesUntilMs;
+    const isAwaited = lateForMs >= 0 && lateForMs < FAST_POLL_WINDOW_MS && this.context.counters.clients > 0;
+    return isAwaited || this.nowMs < this.fastPollUntilMs;
   }
 
   private get nowMs(): number {
@@ -115,31 +115,31 @@ export class LeaderSearch {
 
   private poll(): void {
     const leader = this.workingLeader;
-    if (leader === null) this.askAll(this.isHurried ? this.leader?.server : undefined);
-    else if (this.nowMs - leader.askedAtMs >= LEADER_POLL_MS) this.ask(leader);
+    if (leader === null) this.pollAll(this.pollsFast ? this.leader?.server : undefined);
+    else if (this.nowMs - leader.requestedAtMs >= LEADER_POLL_MS) this.pollServer(leader);
     this.schedule();
   }
 
   private schedule(): void {
     this.timer?.cancel();
-    const delayMs = this.isBackup ? BACKUP_POLL_MS : this.isHurried ? HURRIED_POLL_MS : SEARCH_POLL_MS;
+    const delayMs = this.isBackup ? BACKUP_POLL_MS : this.pollsFast ? FAST_POLL_MS : SEARCH_POLL_MS;
     this.timer = this.context.platform.timers.after(delayMs, () => this.poll());
   }
 
-  private ask(server: Asked): void {
+  private pollServer(server: PolledServer): void {
     if (server.isAwaited || this.timer === null) return;
-    const askedAtMs = this.nowMs;
-    server.askedAtMs = askedAtMs;
+    const requestedAtMs = this.nowMs;
+    server.requestedAtMs = requestedAtMs;
     server.isAwaited = true;
     const timeoutMs = server.connection === null ? FIRST_TIMEOUT_MS : TIMEOUT_MS;
-    const onAnswer: AnswerCallback = (error, reply) => {
+    const onResponse: ResponseCallback = (error, reply) => {
       server.isAwaited = false;
-      if (error === null) this.take(server, infoFields(reply), askedAtMs);
+      if (error === null) this.handleInfo(server, infoFields(reply), requestedAtMs);
     };
-    (server.connection ??= this.connect(server)).ask(['INFO', 'replication'], onAnswer, timeoutMs);
+    (server.connection ??= this.connect(server)).ask(['INFO', 'replication'], onResponse, timeoutMs);
   }
 
-  private connect(server: Asked): ClientConnection {
+  private connect(server: PolledServer): ClientConnection {
     const { platform, credentials } = this.context;
     const timeouts = { connectTimeoutMs: TIMEOUT_MS, acceptedTimeoutMs: FIRST_TIMEOUT_MS };
     const connection = new ClientConnection(platform, {
@@ -149,9 +149,9 @@ export class LeaderSearch {
     });
     connection.once('close', () => {
       server.connection = null;
-      if (this.leader?.server !== server || !this.leader.isAble || this.timer === null) return;
-      this.leader.isAble = false;
-      this.hurriesUntilMs = this.nowMs + HURRY_MS;
+      if (this.leader?.server !== server || !this.leader.canAcknowledge || this.timer === null) return;
+      this.leader.canAcknowledge = false;
+      this.fastPollUntilMs = this.nowMs + FAST_POLL_WINDOW_MS;
       this.schedule();
     });
     return connection;
@@ -160,15 +160,15 @@ export class LeaderSearch {
   private include(master: HostAndPort): void {
     if (this.servers.some(({ address }) => sameAddress(address, master))) return;
     this.unlisted?.connection?.close();
-    this.unlisted = notYetAsked(master);
-    this.ask(this.unlisted);
+    this.unlisted = notYetPolled(master);
+    this.pollServer(this.unlisted);
   }
 
-  private take(server: Asked, info: InfoFields, askedAtMs: number): void {
+  private handleInfo(server: PolledServer, info: InfoFields, requestedAtMs: number): void {
     const count = (name: string): number => Number(info.get(name)) || 0;
     const known = this.leader;
     if (info.get('durable_state') !== 'leading') {
-      if (known?.server === server) known.isAble = false;
+      if (known?.server === server) known.canAcknowledge = false;
       if (
         server !== this.unlisted &&
         info.get('master_link_status') === 'up' &&
@@ -177,21 +177,23 @@ export class LeaderSearch {
         this.include({ host: info.get('master_host') ?? '', port: count('master_port') });
       return;
     }
-    const [group, term] = [info.get('durable_group'), count('durable_term')];
+    const [group, electionTerm] = [info.get('durable_group'), count('durable_term')];
     const needed = count(
       info.has('durable_replicas_needed') ? 'durable_replicas_needed' : 'min_replicas_to_acknowledge',
     );
-    const isAble =
+    const canAcknowledge =
       count('durable_members_connected') >= needed &&
       count('durable_isolated') + count('durable_disk_problem') === 0;
     // The terms of a group that an operator has recreated cannot be compared with those of the former one.
-    const isLatest = known === null || (known.group === group ? term >= known.term : isAble);
+    const isLatest =
+      known === null || (known.group === group ? electionTerm >= known.electionTerm : canAcknowledge);
     if (!isLatest) return;
-    this.leader = { server, group, term, isAble };
-    if (isAble || (known !== null && term > known.term)) this.onLeader(server.address, askedAtMs);
+    this.leader = { server, group, electionTerm, canAcknowledge };
+    if (canAcknowledge || (known !== null && electionTerm > known.electionTerm))
+      this.onLeader(server.address, requestedAtMs);
   }
 }
 
-function notYetAsked(address: HostAndPort): Asked {
-  return { address, connection: null, askedAtMs: -Infinity, isAwaited: false };
+function notYetPolled(address: HostAndPort): PolledServer {
+  return { address, connection: null, requestedAtMs: -Infinity, isAwaited: false };
 }

@@ -8,13 +8,13 @@ import type { ProxyContext } from '../context.js';
 
 /** The kernel probes a silent link after two seconds, and gives it up ten seconds later. That also keeps it known to firewalls. */
 export const KEEP_ALIVE_SECONDS = 6;
-const LONGEST_ANSWER_BYTES = 4096;
+const MAX_RESPONSE_BYTES = 4096;
 const OK = '+OK';
 
 export class LinkHandshake {
   /** The replies to the login and to the command so far. */
-  private answers = '';
-  private answerCount = 0;
+  private responses = '';
+  private responseCount = 0;
   /** The password that is tried if the server refuses the first one. */
   private formerPassword: string | undefined;
 
@@ -28,35 +28,35 @@ export class LinkHandshake {
     const { password, formerPassword } = context.credentials;
     connection.setKeepAlive(KEEP_ALIVE_SECONDS);
     this.formerPassword = formerPassword;
-    this.ask(password);
+    this.sendLogin(password);
   }
 
   /** The single error that a full server sends in response to any request; null if there is none. */
   get firstError(): string | null {
-    return this.answers.startsWith('-') ? this.answers.trim() : null;
+    return this.responses.startsWith('-') ? this.responses.trim() : null;
   }
 
   read(chunk: Buffer): void {
     const { formerPassword } = this;
-    this.answers += chunk.latin1Slice();
-    const lines = this.answers.split('\r\n');
-    const answer = lines[this.answerCount - 1];
-    if (lines.length <= this.answerCount) {
-      if (this.answers.length > LONGEST_ANSWER_BYTES) this.onEnd('its answer is too long');
-    } else if (answer !== OK && lines[0] !== OK && formerPassword !== undefined) {
+    this.responses += chunk.latin1Slice();
+    const lines = this.responses.split('\r\n');
+    const response = lines[this.responseCount - 1];
+    if (lines.length <= this.responseCount) {
+      if (this.responses.length > MAX_RESPONSE_BYTES) this.onEnd('its answer is too long');
+    } else if (response !== OK && lines[0] !== OK && formerPassword !== undefined) {
       this.formerPassword = undefined;
-      this.ask(formerPassword);
+      this.sendLogin(formerPassword);
     } else {
-      this.onEnd(answer === OK ? null : answer);
+      this.onEnd(response === OK ? null : response);
     }
   }
 
-  private ask(password: string | undefined): void {
+  private sendLogin(password: string | undefined): void {
     const { username } = this.context.credentials;
     const login =
       password === undefined ? [] : [['AUTH', ...(username === undefined ? [] : [username]), password]];
-    this.answers = '';
-    this.answerCount = login.length + 1;
+    this.responses = '';
+    this.responseCount = login.length + 1;
     this.connection.write(encodeCommands([...login, this.command]));
   }
 }

@@ -4,12 +4,12 @@
  */
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
-import { ProxyLink } from './proxy-link.js';
-import type { Term, WatchedServer } from './watched-server.js';
+import { ProxyLink } from './shared-link.js';
+import type { ServerIncarnation, WatchedServer } from './watched-server.js';
 
 export class LinkPool {
   /** For each server process, the shared link that carries new connections. */
-  private readonly newest = new WeakMap<Term, ProxyLink>();
+  private readonly newest = new WeakMap<ServerIncarnation, ProxyLink>();
   private readonly links = new Set<ProxyLink>();
 
   /** @param clientName the address that the server shows for this connection */
@@ -19,14 +19,14 @@ export class LinkPool {
     clientName: string,
     handler: ConnectionHandler,
   ): { readonly connection: Connection; readonly carrier: ProxyLink | null } {
-    let link = this.newest.get(server.term);
+    let link = this.newest.get(server.incarnation);
     if (!server.sharesLinks || link?.isRefused === true) {
       const connection = context.platform.network.connect(server.address, { writesDirectly: true }, handler);
       return { connection, carrier: null };
     }
-    if (link?.takesConnections !== true) {
+    if (link?.acceptsConnections !== true) {
       link = new ProxyLink(context, server);
-      this.newest.set(server.term, link);
+      this.newest.set(server.incarnation, link);
       this.links.add(link);
     }
     return { connection: link.open(clientName, handler), carrier: link };

@@ -13,7 +13,7 @@ import type { ClientPlatform } from '../../client/connection.js';
 import { ClientError, reasonOf } from '../../client/errors.js';
 import { infoFields } from '../../client/info.js';
 import { MasterDiscovery } from '../../client/master-discovery.js';
-import { learnAddress } from '../../base/platform/host-names.js';
+import { prefetchAddress } from '../../base/platform/dns-cache.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { ProxyContext } from '../context.js';
 import { FailoverNotices } from './failover-notices.js';
@@ -24,7 +24,7 @@ import { WatchedServer, type ServerWatcher } from './watched-server.js';
 
 const DISCOVERY_RETRY_MS = 100;
 /** A stock sentinel needs up to two seconds from the start of a failover to the promotion. */
-const LONGEST_HOLD_MS = 3000;
+const MAX_HOLD_MS = 3000;
 /** The first poll interval for the successor in a switchover, which stays a replica slightly longer. Later polls are less frequent. */
 const PROMOTION_POLL_MS = 4;
 const PROMOTION_POLL_SHARE = 0.1;
@@ -32,16 +32,16 @@ const PROMOTION_POLL_SHARE = 0.1;
 const PROMOTION_MS = 200;
 const SUCCESSION_MS = 1000;
 /** A former master is watched this long, so that blocked commands can be interrupted there. So is a reported successor. */
-const ASIDE_MS = 2000;
+const STANDBY_WATCH_MS = 2000;
 /** The members push the next master within this time, unless they hang. */
 const SEARCH_DELAY_MS = 500;
 /** Members that get a new address at each start must not fill the memory. */
-const MOST_MEMBERS = 64;
+const MAX_MEMBERS = 64;
 
 export interface MasterRouteOwner {
   onChange(): void;
   /** The master has reported its offset and its replicas. */
-  onMasterReport(server: WatchedServer, report: RoleReport & { role: 'master' }, askedAtMs: number): void;
+  onMasterReport(server: WatchedServer, report: RoleReport & { role: 'master' }, requestedAtMs: number): void;
 }
 
 interface Sentinels {
@@ -54,7 +54,7 @@ export class MasterRoute implements Route, ServerWatcher {
   discoveryProblem = 'No sentinel has answered yet.';
   /** The connections to the sentinels; null if the owner sets the master. */
   private readonly sentinels: Sentinels | null;
-  private told: HostAndPort | null = null;
+  private externalMaster: HostAndPort | null = null;
   /** Whether the owner is pushing the master; null until the owner has the proxy's login. */
   private isPushed: boolean | null = null;
   private readonly search: LeaderSearch;
@@ -66,7 +66,7 @@ export class MasterRoute implements Route, ServerWatcher {
   /** The latest masters of this group and the replicas that they have reported, by their reachable addresses. */
   private readonly members = new Set<string>();
   /** Servers that are watched without being used. */
-  private readonly aside = new Map<WatchedServer, Timer>();
+  private readonly standbyWatches = new Map<WatchedServer, Timer>();
   /** The server that a sentinel has reported as promoted. It is connected while the discovery verifies it. */
   private successor: WatchedServer | null = null;
   /** When {@link server} first reported that it is a replica. */
@@ -88,11 +88,12 @@ export class MasterRoute implements Route, ServerWatcher {
     this.toReachable = addressTranslation(context.settings.addressMap);
     this.search = new LeaderSearch(
       context,
-      (address, askedAtMs) => this.onLeader(address, askedAtMs),
+      (address, requestedAtMs) => this.onLeader(address, requestedAtMs),
       (address) =>
         this.server && sameAddress(this.server.address, address) ? this.server.lateForMs : -Infinity,
     );
-    this.sentinels = context.settings.isToldMaster === true ? null : this.followSentinels(sentinelPlatform);
+    this.sentinels =
+      context.settings.isMasterExternal === true ? null : this.followSentinels(sentinelPlatform);
   }
 
   get master(): HostAndPort | null {
@@ -111,7 +112,7 @@ export class MasterRoute implements Route, ServerWatcher {
   }
 
   /** Whether polling can slow down. A proxy whose owner sets the master needs the responses only for its clients. */
-  get isResting(): boolean {
+  get isIdle(): boolean {
     return this.sentinels === null && this.context.counters.clients === 0 && this.verified() !== null;
   }
 
@@ -128,13 +129,14 @@ export class MasterRoute implements Route, ServerWatcher {
 
   /** The search runs while the master is not pushed, or the pushed one does not work. */
   updateSearch(isPushed = this.isPushed): void {
-    const { server, told } = this;
+    const { server, externalMaster } = this;
     this.isPushed = isPushed;
     if (isPushed === null) return;
     const nowMs = this.context.platform.clock.monotonicMs();
-    const isToldOne = told !== null && this.master !== null && sameAddress(told, this.master);
+    const isExternalMaster =
+      externalMaster !== null && this.master !== null && sameAddress(externalMaster, this.master);
     const lateForMs = server === null || server.isBusy ? -Infinity : server.lateForMs;
-    const failingForMs = isToldOne ? lateForMs : nowMs - (this.pausedAtMs ?? this.usedAtMs);
+    const failingForMs = isExternalMaster ? lateForMs : nowMs - (this.pausedAtMs ?? this.usedAtMs);
     if (!isPushed || failingForMs >= SEARCH_DELAY_MS) this.search.start(isPushed);
     else if (failingForMs < 0) this.search.stop();
   }
@@ -151,14 +153,14 @@ export class MasterRoute implements Route, ServerWatcher {
     this.hold?.cancel();
     this.promotionPoll?.cancel();
     this.server?.close();
-    for (const [server, timer] of this.aside) {
+    for (const [server, timer] of this.standbyWatches) {
       timer.cancel();
       server.close();
     }
   }
 
-  tell(master: HostAndPort): void {
-    this.told = master;
+  setMaster(master: HostAndPort): void {
+    this.externalMaster = master;
     this.use(master, false);
   }
 
@@ -175,11 +177,11 @@ export class MasterRoute implements Route, ServerWatcher {
     return null;
   }
 
-  onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void {
+  onReport(server: WatchedServer, report: RoleReport, requestedAtMs: number): void {
     if (server !== this.server) return;
     if (report.role === 'master') {
-      for (const replica of report.replicas) this.noteMember(this.toReachable(replica));
-      this.owner.onMasterReport(server, report, askedAtMs);
+      for (const replica of report.replicas) this.recordMember(this.toReachable(replica));
+      this.owner.onMasterReport(server, report, requestedAtMs);
     } else if (this.mayBePromotedSoon(server)) {
       const delayMs = Math.max(PROMOTION_POLL_MS, PROMOTION_POLL_SHARE * this.replicaForMs());
       this.promotionPoll?.cancel();
@@ -241,7 +243,7 @@ export class MasterRoute implements Route, ServerWatcher {
   }
 
   private get named(): HostAndPort | undefined {
-    return this.told ?? this.sentinels?.discovery.master?.address;
+    return this.externalMaster ?? this.sentinels?.discovery.master?.address;
   }
 
   /**
@@ -274,13 +276,13 @@ export class MasterRoute implements Route, ServerWatcher {
     return nowMs - (this.replicaSinceMs ??= nowMs);
   }
 
-  private noteMember(address: HostAndPort): void {
+  private recordMember(address: HostAndPort): void {
     const { members } = this;
     const name = formatAddress(address);
     // Resolve a possible successor's address now, because the DNS server may fail together with the master.
-    if (!members.delete(name)) learnAddress(this.context.platform.network, address.host);
+    if (!members.delete(name)) prefetchAddress(this.context.platform.network, address.host);
     members.add(name);
-    for (const oldest of members) if (members.size > MOST_MEMBERS) members.delete(oldest);
+    for (const oldest of members) if (members.size > MAX_MEMBERS) members.delete(oldest);
   }
 
   private isNamed(): boolean {
@@ -294,23 +296,23 @@ export class MasterRoute implements Route, ServerWatcher {
   private use(address: HostAndPort, isFollowing: boolean): void {
     this.isFollowing = isFollowing;
     this.usedAtMs = this.context.platform.clock.monotonicMs();
-    this.noteMember(address);
+    this.recordMember(address);
     this.sentinels?.notices.update();
     if (this.server !== null && sameAddress(this.server.address, address)) {
       this.server.recheck(() => undefined);
     } else {
       this.retire();
       this.replicaSinceMs = null;
-      this.server = this.takeSuccessor(address) ?? this.watch(address);
+      this.server = this.adoptSuccessor(address) ?? this.watch(address);
       this.endHold();
     }
     this.update();
   }
 
   /** Handles a leader that the search has found. A response to a request from before the last change may be outdated. */
-  private onLeader(address: HostAndPort, askedAtMs: number): void {
+  private onLeader(address: HostAndPort, requestedAtMs: number): void {
     const isUsed = this.server !== null && sameAddress(this.server.address, address);
-    if (!isUsed && askedAtMs < this.usedAtMs) return;
+    if (!isUsed && requestedAtMs < this.usedAtMs) return;
     if (isUsed && this.verified() !== null) this.isFollowing = true;
     else this.use(address, true);
   }
@@ -326,8 +328,8 @@ export class MasterRoute implements Route, ServerWatcher {
     const { server } = this;
     if (server === null) return;
     this.server = null;
-    server.noteReplaced();
-    this.setAside(server);
+    server.onReplaced();
+    this.keepWatching(server);
     this.owner.onChange();
   }
 
@@ -335,13 +337,13 @@ export class MasterRoute implements Route, ServerWatcher {
     return new WatchedServer(this.context, address, this.pollIntervalMs, this);
   }
 
-  private setAside(server: WatchedServer): void {
-    const timer = this.context.platform.timers.after(ASIDE_MS, () => {
-      this.aside.delete(server);
+  private keepWatching(server: WatchedServer): void {
+    const timer = this.context.platform.timers.after(STANDBY_WATCH_MS, () => {
+      this.standbyWatches.delete(server);
       if (this.successor === server) this.successor = null;
       server.close();
     });
-    this.aside.set(server, timer);
+    this.standbyWatches.set(server, timer);
   }
 
   private prepareFor(address: HostAndPort): void {
@@ -350,15 +352,15 @@ export class MasterRoute implements Route, ServerWatcher {
     );
     if (isWatched || !this.members.has(formatAddress(address))) return;
     this.successor = this.watch(address);
-    this.setAside(this.successor);
+    this.keepWatching(this.successor);
   }
 
-  private takeSuccessor(address: HostAndPort): WatchedServer | null {
+  private adoptSuccessor(address: HostAndPort): WatchedServer | null {
     const { successor } = this;
     if (successor?.hasAllScripts !== true || !sameAddress(successor.address, address)) return null;
     this.successor = null;
-    this.aside.get(successor)?.cancel();
-    this.aside.delete(successor);
+    this.standbyWatches.get(successor)?.cancel();
+    this.standbyWatches.delete(successor);
     // Check the successor again, because its reports so far were ignored.
     successor.recheck(() => undefined);
     return successor;
@@ -369,9 +371,9 @@ export class MasterRoute implements Route, ServerWatcher {
     const { server } = this;
     if (this.hold !== null || server === null || !sameAddress(server.address, this.toReachable(master)))
       return;
-    const hold = this.context.platform.timers.after(LONGEST_HOLD_MS, () => this.endHold());
+    const hold = this.context.platform.timers.after(MAX_HOLD_MS, () => this.endHold());
     this.hold = hold;
-    server.ask(['INFO', 'replication'], (reply) => {
+    server.request(['INFO', 'replication'], (reply) => {
       if (this.hold === hold && infoFields(reply).has('durable_state')) this.endHold();
     });
     this.update();
@@ -391,19 +393,19 @@ export class MasterRoute implements Route, ServerWatcher {
     const wasUsable = this.pausedAtMs === null ? this.lastUsed : null;
     if (usable === wasUsable && verdict === this.lastVerdict) return;
     this.lastVerdict = verdict;
-    if (usable === null && wasUsable !== null) this.notePause();
-    else if (usable !== null && usable !== wasUsable) this.noteMaster(usable);
+    if (usable === null && wasUsable !== null) this.recordPause();
+    else if (usable !== null && usable !== wasUsable) this.recordMaster(usable);
     this.owner.onChange();
   }
 
-  private notePause(): void {
+  private recordPause(): void {
     const { platform, counters, log } = this.context;
     this.pausedAtMs = platform.clock.monotonicMs();
     counters.pauses++;
     log.notice(`Commands wait for a master. ${this.problem}`);
   }
 
-  private noteMaster(server: WatchedServer): void {
+  private recordMaster(server: WatchedServer): void {
     const { platform, counters, log } = this.context;
     const pausedMs =
       this.pausedAtMs === null ? 0 : Math.round(platform.clock.monotonicMs() - this.pausedAtMs);

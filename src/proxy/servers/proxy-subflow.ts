@@ -53,7 +53,7 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
   onConnect(): void {
     const command = ['SESSION', 'JOIN', this.name, String(this.index)];
     this.handshake = new LinkHandshake(this.context, this.connection, command, (refusal) =>
-      this.onAnswer(refusal),
+      this.onResponse(refusal),
     );
   }
 
@@ -80,7 +80,7 @@ export class ProxySubflow implements ConnectionHandler, InputOwner {
     if (this.subflow !== null) this.link.onSubflowEnded(this.subflow, error);
   }
 
-  private onAnswer(refusal: string | null): void {
+  private onResponse(refusal: string | null): void {
     if (refusal !== null) {
       this.context.log.verbose(
         `${this.server.name} refuses an additional connection for large values: ${refusal}`,

@@ -31,7 +31,7 @@ export class ReplicaRoute implements Route, ServerWatcher {
   private turn = 0;
   /** The offsets of the present master within the limit of lag, oldest first. */
   private samples: { readonly atMs: number; readonly offset: number }[] = [];
-  private sampledTerm: object | null = null;
+  private sampledIncarnation: object | null = null;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
   private readonly poll: Timer;
 
@@ -68,15 +68,21 @@ export class ReplicaRoute implements Route, ServerWatcher {
   }
 
   serverOfCursor(tag: number): WatchedServer | null {
-    return this.fit.find(({ term }) => term.cursorTag === tag) ?? null;
+    return this.fit.find(({ incarnation }) => incarnation.cursorTag === tag) ?? null;
   }
 
-  onMasterReport(master: WatchedServer, report: RoleReport & { role: 'master' }, askedAtMs: number): void {
-    const oldestMs = askedAtMs - this.context.settings.maxReplicaLagMs;
+  onMasterReport(
+    master: WatchedServer,
+    report: RoleReport & { role: 'master' },
+    requestedAtMs: number,
+  ): void {
+    const oldestMs = requestedAtMs - this.context.settings.maxReplicaLagMs;
     this.samples =
-      master.term === this.sampledTerm ? this.samples.filter(({ atMs }) => atMs >= oldestMs) : [];
-    this.samples.push({ atMs: askedAtMs, offset: report.offset });
-    this.sampledTerm = master.term;
+      master.incarnation === this.sampledIncarnation
+        ? this.samples.filter(({ atMs }) => atMs >= oldestMs)
+        : [];
+    this.samples.push({ atMs: requestedAtMs, offset: report.offset });
+    this.sampledIncarnation = master.incarnation;
     for (const replica of this.replicas.values()) replica.isListed = false;
     // Use only known servers, because any user who may replicate can announce an address, and would receive the logins of the proxy and its
     // clients there.

@@ -12,11 +12,11 @@ import { MIN_PROTOCOL_VERSION, versionRefusal } from '../../failover/protocol-ve
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { BytesSet } from '../../base/resp/bytes-map.js';
-import { PROBE_PADDING } from '../../base/resp/observers.js';
+import { PROBE_PADDING } from '../../base/resp/well-known-names.js';
 import { cursorTagFrom } from '../commands/cursors.js';
 import type { ProxyContext } from '../context.js';
 import { readRole, type RoleReport } from '../../client/role-report.js';
-import { TermHistory } from './term-history.js';
+import { IncarnationHistory } from './incarnation-history.js';
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** After this time without a reply the connection is reopened, because TCP may need minutes to notice that a path works again. */
@@ -28,11 +28,11 @@ const LATE_MS = 200;
 /** Replaces `LATE_MS` for a master that already has a successor. */
 const REPLACED_LATE_MS = 40;
 /** A connection by host name that reaches an unexpected server is reopened after this time. */
-const DOUBT_MS = 1000;
+const UNEXPECTED_SERVER_RETRY_MS = 1000;
 /** A report that a server is busy holds until the next one is overdue. */
 const BUSY_REPORT_MS = 1500;
 /** The poll interval while no client needs the results. */
-export const RESTING_POLL_MS = 1000;
+export const IDLE_POLL_MS = 1000;
 /** The poll interval of a subscribed proxy without traffic, which polls only to detect a dead connection. */
 const KEEP_ALIVE_MS = 5000;
 /** The poll interval of a cluster proxy without clients; see `mayBeDormant`. */
@@ -42,14 +42,14 @@ const MINOR_RELEASE = /^0\.(\d+)\./;
 const TEMPORARY: ReadonlySet<string> = new Set(['LOADING', 'BUSY', 'NOTLEADING', 'NOREPLICAS', 'MASTERDOWN']);
 
 /** One process of a server in one role. A restart or a role change starts a new incarnation. */
-export interface Term {
+export interface ServerIncarnation {
   readonly role: RoleReport['role'];
   readonly cursorTag: number;
-  readonly history: TermHistory;
+  readonly history: IncarnationHistory;
 }
 
 export interface ServerWatcher {
-  readonly isResting?: boolean;
+  readonly isIdle?: boolean;
   readonly isDormant?: boolean;
   /** Changes are pushed, so the role is verified only when the traffic of a shared link stops. */
   readonly isSubscribed?: boolean;
@@ -57,7 +57,7 @@ export interface ServerWatcher {
    * The server has reported its role.
    * @param requestedAtMs when the request was sent
    */
-  onReport(server: WatchedServer, report: RoleReport, askedAtMs: number): void;
+  onReport(server: WatchedServer, report: RoleReport, requestedAtMs: number): void;
   /**
    * Whether the server differs from what the watcher expects. Its name may have resolved to another machine, which had that address before.
    */
@@ -68,7 +68,7 @@ export interface ServerWatcher {
 export class WatchedServer {
   /** The last report on the present connection; null while the server cannot be used. */
   report: RoleReport | null = null;
-  term: Term = { role: 'replica', cursorTag: 0, history: new TermHistory() };
+  incarnation: ServerIncarnation = { role: 'replica', cursorTag: 0, history: new IncarnationHistory() };
   /** Counts the checks that have begun. */
   checkCount = 0;
   /** Why the server has no role report, and so cannot be used. */
@@ -92,17 +92,17 @@ export class WatchedServer {
   private doubtedSinceMs = Infinity;
   private lastRole: RoleReport['role'] | null = null;
   /** When the check in progress began; null if there is none. */
-  private askedAtMs: number | null = null;
+  private requestedAtMs: number | null = null;
   private lastCheckMs = 0;
   /** The `INFO replication` of the check in progress. */
   private replication: InfoFields | null = null;
   private isReplaced = false;
   /** Whether this former master has named its successor. A group may have a thousand proxies, which must not keep polling it. */
-  private hasToldSuccessor = false;
+  private hasNamedSuccessor = false;
   private silence: Timer | null = null;
   /** A timer that runs from a request until the next response, even across failed connections. */
   private pathWatch: Timer | null = null;
-  private isOutputUnanswered = false;
+  private hasUnconfirmedOutput = false;
   private heardAtMs = 0;
   private waitingForThisCheck: (() => void)[] = [];
   private waitingForNextCheck: (() => void)[] = [];
@@ -125,7 +125,10 @@ export class WatchedServer {
   }
 
   get isSilent(): boolean {
-    return this.askedAtMs !== null && this.context.platform.clock.monotonicMs() - this.askedAtMs > SILENCE_MS;
+    return (
+      this.requestedAtMs !== null &&
+      this.context.platform.clock.monotonicMs() - this.requestedAtMs > SILENCE_MS
+    );
   }
 
   /** Whether the server's member reports a slow command. */
@@ -137,9 +140,9 @@ export class WatchedServer {
 
   /** For how long the response of this durable server has been late; negative if it is not. */
   get lateForMs(): number {
-    if (this.askedAtMs === null || this.report === null || !this.isDurable) return -Infinity;
+    if (this.requestedAtMs === null || this.report === null || !this.isDurable) return -Infinity;
     const lateMs = this.isReplaced ? REPLACED_LATE_MS : LATE_MS;
-    return this.context.platform.clock.monotonicMs() - this.askedAtMs - this.lastCheckMs - lateMs;
+    return this.context.platform.clock.monotonicMs() - this.requestedAtMs - this.lastCheckMs - lateMs;
   }
 
   /** Whether no script has become known since this server got them. */
@@ -158,13 +161,13 @@ export class WatchedServer {
   }
 
   /** Called when a shared link has sent commands to this server. */
-  noteOutput(): void {
-    if (this.silence === null) this.noteInput();
-    this.isOutputUnanswered = true;
+  onOutput(): void {
+    if (this.silence === null) this.onInput();
+    this.hasUnconfirmedOutput = true;
   }
 
-  noteInput(): void {
-    this.isOutputUnanswered = false;
+  onInput(): void {
+    this.hasUnconfirmedOutput = false;
     if (this.poll?.intervalMs !== KEEP_ALIVE_MS || this.isClosed) return;
     const { clock, timers } = this.context.platform;
     this.heardAtMs = clock.monotonicMs();
@@ -172,15 +175,15 @@ export class WatchedServer {
   }
 
   /** Called when the server has a successor. The clients that leave must know soon whether it still responds. */
-  noteReplaced(): void {
-    this.hasToldSuccessor = this.context.settings.isToldMaster === true;
+  onReplaced(): void {
+    this.hasNamedSuccessor = this.context.settings.isMasterExternal === true;
     if (this.poll?.intervalMs !== KEEP_ALIVE_MS) return;
     this.isReplaced = true;
     this.check();
   }
 
   /** Sends a command on the control connection. The reply is null if that connection is down or breaks. */
-  ask(args: readonly string[], callback: (reply: Reply) => void): void {
+  request(args: readonly string[], callback: (reply: Reply) => void): void {
     if (this.connection === null || this.report === null) callback(null);
     else this.connection.ask(args, (_error, reply) => callback(reply));
   }
@@ -188,7 +191,7 @@ export class WatchedServer {
   /** Ends the blocking command of a connection with an error, which proves that the command has popped nothing. */
   unblock(clientId: number): void {
     this.connection?.ask(['CLIENT', 'UNBLOCK', String(clientId), 'ERROR'], (_error, reply) =>
-      this.noteDenial('CLIENT UNBLOCK', reply, 'Blocked commands may get an error in a planned failover.'),
+      this.warnOfDenial('CLIENT UNBLOCK', reply, 'Blocked commands may get an error in a planned failover.'),
     );
   }
 
@@ -202,7 +205,7 @@ export class WatchedServer {
   }
 
   /** Updates the durable mode from the section `replication` of INFO. */
-  noteMode(info: InfoFields): void {
+  updateMode(info: InfoFields): void {
     this.isDurable = info.has('durable_state');
   }
 
@@ -225,11 +228,11 @@ export class WatchedServer {
   };
 
   private get intervalMs(): number {
-    if (this.connection === null && this.hasToldSuccessor) return RESTING_POLL_MS;
+    if (this.connection === null && this.hasNamedSuccessor) return IDLE_POLL_MS;
     if (this.report === null || this.isReplaced) return this.pollIntervalMs;
     if (this.sharesLinks && this.watcher.isSubscribed === true) return KEEP_ALIVE_MS;
     if (this.watcher.isDormant === true) return DORMANT_POLL_MS;
-    return this.watcher.isResting === true ? RESTING_POLL_MS : this.pollIntervalMs;
+    return this.watcher.isIdle === true ? IDLE_POLL_MS : this.pollIntervalMs;
   }
 
   private pollEvery(intervalMs: number): void {
@@ -239,9 +242,9 @@ export class WatchedServer {
   }
 
   private check(): void {
-    if (this.askedAtMs !== null || this.isClosed) return;
-    const askedAtMs = this.context.platform.clock.monotonicMs();
-    this.askedAtMs = askedAtMs;
+    if (this.requestedAtMs !== null || this.isClosed) return;
+    const requestedAtMs = this.context.platform.clock.monotonicMs();
+    this.requestedAtMs = requestedAtMs;
     this.waitingForThisCheck = this.waitingForNextCheck;
     this.waitingForNextCheck = [];
     const connection = (this.connection ??= this.connect());
@@ -251,18 +254,18 @@ export class WatchedServer {
       this.prepare(connection);
     } else {
       if (this.report?.role === 'replica') this.loadNewScripts(connection);
-      this.askForHistory(connection);
+      this.requestHistory(connection);
     }
     this.watchPath(connection);
     connection.ask(['ROLE'], (error, reply) => {
       if (error === null || error instanceof ReplyError) this.endPathWatch();
       if (error !== null) return;
-      this.lastCheckMs = this.context.platform.clock.monotonicMs() - askedAtMs;
+      this.lastCheckMs = this.context.platform.clock.monotonicMs() - requestedAtMs;
       const report = readRole(reply);
-      if (report !== null && this.isPrepared) this.accept(report, askedAtMs);
+      if (report !== null && this.isPrepared) this.accept(report, requestedAtMs);
       else if (reply instanceof ReplyError) this.problem = reply.message;
       this.endCheck();
-      this.reconnectIfDoubted(askedAtMs);
+      this.reconnectIfDoubted(requestedAtMs);
     });
   }
 
@@ -270,12 +273,12 @@ export class WatchedServer {
    * Requests `INFO replication`, except from a durable master, which needs no proof of its writes, and from a server without a run id,
    * which has refused INFO.
    */
-  private askForHistory(connection: ClientConnection): void {
+  private requestHistory(connection: ClientConnection): void {
     if (this.isDurable || this.runId === null) return;
     connection.ask(['INFO', 'replication'], (error, reply) => {
       if (error !== null || typeof reply !== 'string') return;
       this.replication = infoFields(reply);
-      this.noteMode(this.replication);
+      this.updateMode(this.replication);
     });
   }
 
@@ -283,12 +286,12 @@ export class WatchedServer {
     const { network, timers } = this.context.platform;
     if (network.suspect === undefined) return;
     // A path that drops large packets stalls the clients' link, and must stall this check too.
-    if (this.isOutputUnanswered) connection.ask(['PING', PROBE_PADDING], () => undefined);
-    this.isOutputUnanswered = false;
+    if (this.hasUnconfirmedOutput) connection.ask(['PING', PROBE_PADDING], () => undefined);
+    this.hasUnconfirmedOutput = false;
     const watch: Timer = (this.pathWatch ??= timers.every(LATE_MS, () =>
       network.suspect?.(
         this.address,
-        () => this.pathWatch === watch && !this.isBusy && !this.hasToldSuccessor,
+        () => this.pathWatch === watch && !this.isBusy && !this.hasNamedSuccessor,
       ),
     ));
   }
@@ -301,7 +304,8 @@ export class WatchedServer {
   private reconnectIfDoubted(nowMs: number): void {
     const isDoubted = this.watcher.doubts?.(this) === true && !isNumericAddress(this.address.host);
     this.doubtedSinceMs = isDoubted ? Math.min(this.doubtedSinceMs, nowMs) : Infinity;
-    if (nowMs - Math.max(this.doubtedSinceMs, this.connectedAtMs) >= DOUBT_MS) this.connection?.close();
+    if (nowMs - Math.max(this.doubtedSinceMs, this.connectedAtMs) >= UNEXPECTED_SERVER_RETRY_MS)
+      this.connection?.close();
   }
 
   private connect(): ClientConnection {
@@ -339,8 +343,8 @@ export class WatchedServer {
     // These scripts are sent before the kind of the server is known. They are all of them, unless an application generates one for each
     // call.
     const firstSources = scripts.pinnable(sources);
-    this.askToPrepare(connection, ['INFO', 'server'], (reply) => {
-      this.noteDenial(
+    this.sendSetupCommand(connection, ['INFO', 'server'], (reply) => {
+      this.warnOfDenial(
         'INFO',
         reply,
         'A restart of the server goes unnoticed, and a failover disconnects all clients that have written.',
@@ -355,20 +359,20 @@ export class WatchedServer {
           connection,
           sources.filter((source) => !sent.has(source)),
         );
-      } else scripts.notePinned(firstSources);
+      } else scripts.recordPinned(firstSources);
       const runId = fields.get('run_id') ?? null;
       if (runId !== this.runId) this.lastRole = null;
       this.runId = runId;
     });
-    this.askToPrepare(connection, ['INFO', 'replication'], (reply) => {
+    this.sendSetupCommand(connection, ['INFO', 'replication'], (reply) => {
       this.replication = infoFields(reply);
-      this.noteMode(this.replication);
+      this.updateMode(this.replication);
     });
     this.checkDataset(connection);
-    this.askToPrepare(connection, ['SESSION', 'SHARES', String(FRAME_VERSION)], (reply) => {
+    this.sendSetupCommand(connection, ['SESSION', 'SHARES', String(FRAME_VERSION)], (reply) => {
       this.sharesLinks = reply === 'OK';
       if (reply instanceof ReplyError && reply.message.includes("'client|unblock'"))
-        this.noteDenial('shared link', reply, 'Each client gets a link of its own, which costs more.');
+        this.warnOfDenial('shared link', reply, 'Each client gets a link of its own, which costs more.');
     });
     for (const name of this.endedLinks) this.unshare(name);
     this.loadScripts(connection, firstSources);
@@ -385,7 +389,7 @@ export class WatchedServer {
   private checkDataset(connection: ClientConnection): void {
     const { datasetId } = this.context.settings;
     if (datasetId === undefined) return;
-    this.askToPrepare(connection, ['INFO', 'dataset'], (reply) => {
+    this.sendSetupCommand(connection, ['INFO', 'dataset'], (reply) => {
       const found = infoFields(reply).get('dataset_id');
       if (found === undefined || found === datasetId()) return;
       this.isPrepared = false;
@@ -405,13 +409,13 @@ export class WatchedServer {
 
   private loadScripts(connection: ClientConnection, sources: readonly string[]): void {
     for (const source of sources) {
-      this.askToPrepare(connection, this.context.scripts.loadCommand(source), (reply) =>
-        this.noteDenial('SCRIPT LOAD', reply, 'Clients may get NOSCRIPT after a failover.'),
+      this.sendSetupCommand(connection, this.context.scripts.loadCommand(source), (reply) =>
+        this.warnOfDenial('SCRIPT LOAD', reply, 'Clients may get NOSCRIPT after a failover.'),
       );
     }
   }
 
-  private askToPrepare(
+  private sendSetupCommand(
     connection: ClientConnection,
     args: readonly string[],
     then: (reply: Reply) => void,
@@ -427,35 +431,35 @@ export class WatchedServer {
     });
   }
 
-  private accept(report: RoleReport, askedAtMs: number): void {
+  private accept(report: RoleReport, requestedAtMs: number): void {
     const { replication, checkCount } = this;
     if (report.role !== this.lastRole) {
       // A Vedette server may have rewound its history since.
       if (this.lastRole === 'master' && replication !== null && !this.isVedette)
-        this.term.history.noteEnd(checkCount, replication);
-      this.term = {
+        this.incarnation.history.recordEnd(checkCount, replication);
+      this.incarnation = {
         role: report.role,
         cursorTag: cursorTagFrom(this.context.platform.hash.sha1(this.runId ?? this.name)),
-        history: new TermHistory(),
+        history: new IncarnationHistory(),
       };
     }
-    if (replication !== null) this.term.history.note(checkCount, replication);
+    if (replication !== null) this.incarnation.history.record(checkCount, replication);
     this.lastRole = report.role;
     this.report = report;
-    this.watcher.onReport(this, report, askedAtMs);
+    this.watcher.onReport(this, report, requestedAtMs);
   }
 
   private endCheck(): void {
     const callbacks = this.waitingForThisCheck;
     this.waitingForThisCheck = [];
-    this.askedAtMs = null;
+    this.requestedAtMs = null;
     this.pollEvery(this.intervalMs);
     for (const callback of callbacks) callback();
     if (this.waitingForNextCheck.length > 0) this.check();
   }
 
   /** Warns once of a command that the server does not permit. */
-  noteDenial(command: string, reply: Reply, consequence: string): void {
+  warnOfDenial(command: string, reply: Reply, consequence: string): void {
     if (!(reply instanceof ReplyError) || TEMPORARY.has(reply.code) || this.deniedCommands.has(command))
       return;
     // A former master returns this error to the commands that have waited for its switchover.

@@ -8,20 +8,20 @@
 import { Effect, effectOf, Kind } from '../commands/kinds.js';
 import { isLastingRefusal, refusalOf } from '../commands/refusals.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
-import type { SessionReport } from '../in-flight/settlement.js';
+import type { SessionReport } from '../in-flight/settle-in-flight.js';
 import type { CommandSequence } from '../links/command-sequence.js';
 import type { ServerLink } from '../links/server-link.js';
-import type { Term } from '../servers/watched-server.js';
-import type { Conversation } from '../state/conversation.js';
-import { parseOpening, parseOutcome } from './answers.js';
+import type { ServerIncarnation } from '../servers/watched-server.js';
+import type { ClientContext } from '../state/client-context.js';
+import { parseOpening, parseOutcome } from './session-responses.js';
 import { matchOutcome, type Mismatch } from './outcome-check.js';
 
 /** After a refusal, for example for lack of memory, writes go without a session for this long. */
 const RETRY_MS = 1000;
 /** Replies up to this total size are not worth a command that confirms them. */
-const FEW_REPLY_BYTES = 192;
+const CONFIRM_THRESHOLD_BYTES = 192;
 /** The confirmation threshold before a read, which puts no reply into the replication stream. */
-const FEW_READ_BYTES = 1024;
+const READ_CONFIRM_THRESHOLD_BYTES = 1024;
 const NOT_SUPPORTED = /^(?:ERR unknown command|NOPERM )/;
 const ZERO = 48;
 const CR = 13;
@@ -31,7 +31,7 @@ type WritesVerdict = 'kept' | 'lost' | 'unknown';
 
 interface OpenedSession {
   readonly token: string;
-  readonly term: Term;
+  readonly incarnation: ServerIncarnation;
   readonly sequence: CommandSequence;
 }
 
@@ -51,7 +51,7 @@ export class ProxySession {
   private writes = 0;
   private hasNewWrites = false;
 
-  constructor(private readonly conversation: Conversation) {}
+  constructor(private readonly clientContext: ClientContext) {}
 
   get isAttached(): boolean {
     return this.phase === 'attached';
@@ -64,21 +64,21 @@ export class ProxySession {
 
   /** Called before commands are added to the link's output. Returns false if they have to wait. */
   prepare(link: ServerLink): boolean {
-    const { queue } = this.conversation;
+    const { queue } = this.clientContext;
     if (this.phase !== 'attached') return this.phase === 'detached';
-    if (this.conversation.queue.isInsideCommand) return true;
+    if (this.clientContext.queue.isInsideCommand) return true;
     // The proxy has answered a command itself.
-    if (queue.sent !== this.sentEnd) return this.endWhenAnswered(link);
+    if (queue.sent !== this.sentEnd) return this.endAfterReplies(link);
     if (queue.head > this.confirmedEnd && this.isConfirmationDue(link)) this.confirm(link);
     return true;
   }
 
   /** Called after {@link prepare} for a command that needs inspection. Returns false if it has to wait. */
   admits(link: ServerLink, kind: Kind, isInTransaction: boolean): boolean {
-    if (this.conversation.queue.isInsideCommand) return true;
+    if (this.clientContext.queue.isInsideCommand) return true;
     if (endsSession(kind)) {
       this.retryAtMs = 0;
-      return this.phase !== 'attached' || this.endWhenAnswered(link);
+      return this.phase !== 'attached' || this.endAfterReplies(link);
     }
     if (this.admitsWrites || !needsSession(kind)) return true;
     if (isInTransaction || !this.mayOpen(link)) {
@@ -97,23 +97,23 @@ export class ProxySession {
   }
 
   /** Called after the commands from `first` on were added to the link's output. */
-  noteSent(first: number): void {
-    const { queue } = this.conversation;
+  onSent(first: number): void {
+    const { queue } = this.clientContext;
     if (this.phase !== 'attached' || queue.sent === first) return;
     if (queue.sent !== first + 1 || queue.kindOf(first) !== Kind.Write) this.readsEnd = queue.sent;
   }
 
   /** Lets the master drop the replies of a client that sends no further command. */
   confirmIfIdle(link: ServerLink): void {
-    const { queue } = this.conversation;
-    if (this.phase !== 'attached' || this.conversation.queue.isInsideCommand) return;
+    const { queue } = this.clientContext;
+    if (this.phase !== 'attached' || this.clientContext.queue.isInsideCommand) return;
     if (Math.min(queue.head, this.sentEnd) <= this.confirmedEnd) return;
     this.confirm(link);
     link.writer.flush();
   }
 
   /** Handles the master's notice `@<count>`, its count of the session's writes. */
-  noteWrites(bytes: Buffer, start: number, end: number): void {
+  onWriteCount(bytes: Buffer, start: number, end: number): void {
     let count = 0;
     for (let at = start + 1; at < end && bytes[at] !== CR; at++) count = count * 10 + bytes[at] - ZERO;
     this.hasNewWrites ||= count > this.writes;
@@ -127,9 +127,9 @@ export class ProxySession {
     return hasNewWrites;
   }
 
-  mayOpen({ term }: ServerLink): boolean {
-    const { route, context } = this.conversation;
-    if (route.isReadOnly || context.termsWithoutSessions.has(term)) {
+  mayOpen({ incarnation }: ServerLink): boolean {
+    const { route, context } = this.clientContext;
+    if (route.isReadOnly || context.incarnationsWithoutSessions.has(incarnation)) {
       this.admitsWrites = this.opened === null;
       return false;
     }
@@ -139,17 +139,17 @@ export class ProxySession {
   /** Handles the response to SESSION OPEN. No command of the client is in flight. */
   onOpened(link: ServerLink, reply: Buffer): void {
     const { sequence } = link.writer;
-    const { queue, context } = this.conversation;
+    const { queue, context } = this.clientContext;
     const opening = parseOpening(reply);
     this.reset();
     if (opening === null || sequence === null) {
       link.writer.onSessionRefused();
-      if (NOT_SUPPORTED.test(errorTextOf(reply))) context.termsWithoutSessions.add(link.term);
+      if (NOT_SUPPORTED.test(errorTextOf(reply))) context.incarnationsWithoutSessions.add(link.incarnation);
       this.retryAtMs = context.platform.clock.monotonicMs() + RETRY_MS;
       return;
     }
     link.clientId = opening.clientId;
-    this.opened = { token: opening.token, term: link.term, sequence };
+    this.opened = { token: opening.token, incarnation: link.incarnation, sequence };
     this.phase = 'attached';
     this.admitsWrites = true;
     sequence.firstInQueue = this.confirmedEnd = queue.sent;
@@ -167,9 +167,9 @@ export class ProxySession {
   }
 
   /** The SESSION RESUME command that asks a new link for the outcome; null without a session. */
-  get question(): readonly string[] | null {
+  get resumeCommand(): readonly string[] | null {
     if (this.opened === null) return null;
-    return ['SESSION', 'RESUME', this.opened.token, String(this.opened.sequence.lastAnswered)];
+    return ['SESSION', 'RESUME', this.opened.token, String(this.opened.sequence.lastReplied)];
   }
 
   /** Parses the response to {@link resumeCommand}. */
@@ -178,7 +178,7 @@ export class ProxySession {
     reply: Buffer,
   ): (SessionReport & { readonly writes: WritesVerdict }) | Mismatch | null {
     const { opened, sentEnd } = this;
-    const { state } = this.conversation;
+    const { state } = this.clientContext;
     if (opened === null) return null;
     const outcome = parseOutcome(reply);
     const matched =
@@ -186,11 +186,12 @@ export class ProxySession {
     if ('mismatch' in matched) return matched;
     const isLost = outcome !== null && outcome.writes < this.writes;
     if (isLost) this.reportLoss(link, this.writes - outcome.writes);
-    else if (outcome !== null && state.doubtedTerm === opened.term) state.doubtedTerm = null;
+    else if (outcome !== null && state.doubtedIncarnation === opened.incarnation)
+      state.doubtedIncarnation = null;
     this.writes = outcome?.writes ?? 0;
     return {
       writes: isLost ? 'lost' : this.writes > 0 ? 'kept' : 'unknown',
-      term: opened.term,
+      incarnation: opened.incarnation,
       sentEnd,
       ...matched,
     };
@@ -203,14 +204,14 @@ export class ProxySession {
    */
   release({ executedEnd, sentEnd }: SessionReport): readonly string[] | null {
     const { opened } = this;
-    if (opened === null || (executedEnd !== null && this.conversation.queue.head < sentEnd)) return null;
+    if (opened === null || (executedEnd !== null && this.clientContext.queue.head < sentEnd)) return null;
     this.reset();
     return executedEnd === null ? null : ['SESSION', 'FORGET', opened.token];
   }
 
   /** Frees the session at the master, because the client leaves or its link becomes a tunnel. */
   end(link: ServerLink): void {
-    if (this.phase === 'attached' && !this.conversation.queue.isInsideCommand) {
+    if (this.phase === 'attached' && !this.clientContext.queue.isInsideCommand) {
       link.writer.endSession();
       link.writer.flush();
     }
@@ -221,8 +222,8 @@ export class ProxySession {
     return this.opened?.sequence.sentEnd ?? 0;
   }
 
-  private endWhenAnswered(link: ServerLink): boolean {
-    const { queue } = this.conversation;
+  private endAfterReplies(link: ServerLink): boolean {
+    const { queue } = this.clientContext;
     if (queue.head < queue.sent) return false;
     this.end(link);
     return true;
@@ -233,21 +234,21 @@ export class ProxySession {
    * replication stream.
    */
   private isConfirmationDue(link: ServerLink): boolean {
-    const { queue } = this.conversation;
-    const isLoneRead = queue.tail === queue.sent + 1 && queue.kindOf(queue.sent) === Kind.Read;
-    if (isLoneRead) return link.receivedBytes > FEW_READ_BYTES;
-    return link.receivedBytes > FEW_REPLY_BYTES || this.confirmedEnd < this.readsEnd;
+    const { queue } = this.clientContext;
+    const isUnpipelinedRead = queue.tail === queue.sent + 1 && queue.kindOf(queue.sent) === Kind.Read;
+    if (isUnpipelinedRead) return link.receivedBytes > READ_CONFIRM_THRESHOLD_BYTES;
+    return link.receivedBytes > CONFIRM_THRESHOLD_BYTES || this.confirmedEnd < this.readsEnd;
   }
 
   private confirm(link: ServerLink): void {
     if (this.opened === null) return;
     link.receivedBytes = 0;
-    this.confirmedEnd = Math.min(this.conversation.queue.head, this.sentEnd);
-    link.writer.confirm(this.opened.sequence.lastAnswered);
+    this.confirmedEnd = Math.min(this.clientContext.queue.head, this.sentEnd);
+    link.writer.confirm(this.opened.sequence.lastReplied);
   }
 
   private reportLoss({ server }: ServerLink, count: number): void {
-    const { context, name } = this.conversation;
+    const { context, name } = this.clientContext;
     context.counters.lostWrites += count;
     context.log.warning(
       `Lost writes: ${count} that the client ${name} got replies for are missing at ${server.name}`,

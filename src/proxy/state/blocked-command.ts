@@ -1,16 +1,16 @@
 /** A client's blocking command. It outlives links, so that another link goes on with the same wait. */
 import { encodeCommand } from '../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../commands/kinds.js';
-import { followsOwnEntry, hasOpenEnd, streamEndsIn } from '../commands/stream-ends.js';
+import { followsPipelinedAdd, hasOpenEnd, streamEndsIn } from '../commands/stream-ends.js';
 import { withRemainingTimeout } from '../commands/timeouts.js';
 import { argumentsOf } from '../framing/command-scanner.js';
-import type { Conversation } from './conversation.js';
+import type { ClientContext } from './client-context.js';
 
 export class BlockedCommand {
   /** An XREAD whose `$` or `+` the proxy has to resolve before it is sent. */
   needsStreamEnds = false;
   /** Whether an earlier command in flight may add to one of the XREAD's streams. */
-  followsOwnEntry = false;
+  followsPipelinedAdd = false;
   /** The arguments of an XREAD, with the ids that are known; null for other commands. */
   args: readonly string[] | null = null;
   private wasSent = false;
@@ -21,7 +21,7 @@ export class BlockedCommand {
   ) {}
 
   /** Whether the command would miss entries on another link. */
-  get hasLostPlace(): boolean {
+  get hasLostPosition(): boolean {
     return this.wasSent && this.args !== null && hasOpenEnd(this.args);
   }
 
@@ -35,7 +35,7 @@ export class BlockedCommand {
 
 /** The record of a blocking command outside a transaction. Its time begins with the first call. */
 export function blockedCommandOf(
-  { queue, state, lane }: Conversation,
+  { queue, state, lane }: ClientContext,
   number: number,
   nowMs: number,
 ): BlockedCommand {
@@ -46,13 +46,13 @@ export function blockedCommandOf(
   blocked.args = args;
   // In a cluster the router has already resolved the stream ids.
   blocked.needsStreamEnds = lane === null;
-  blocked.followsOwnEntry = followsOwnEntry(queue, number, args);
+  blocked.followsPipelinedAdd = followsPipelinedAdd(queue, number, args);
   return blocked;
 }
 
 /** Called while a client has no usable link. The time of a blocking command also runs while it waits for a server. */
-export function noteWaitForServer(conversation: Conversation): void {
-  const { queue, state, context } = conversation;
+export function startBlockingTimeout(clientContext: ClientContext): void {
+  const { queue, state, context } = clientContext;
   if (!queue.isEmpty && state.transaction === null && isBlocking(queue.kindOf(queue.head)))
-    blockedCommandOf(conversation, queue.head, context.platform.clock.monotonicMs());
+    blockedCommandOf(clientContext, queue.head, context.platform.clock.monotonicMs());
 }

@@ -32,7 +32,7 @@ export class ClientReplies {
   }
 
   /** Answers the oldest command. The reply must stay unchanged until the output is flushed. */
-  answer(reply: Buffer, cursorTag: number): void {
+  respond(reply: Buffer, cursorTag: number): void {
     const { queue, state, stream, recorder } = this;
     const kind = queue.kindOf(queue.head);
     const wasMuted = state.replyMode !== 'on';
@@ -74,7 +74,7 @@ export class ClientReplies {
       const reply = queue.takeSettled();
       if (reply === undefined) break;
       hasData ||= reply.length > 0 && !isErrorReply(reply);
-      this.answer(reply, this.settledCursorTag);
+      this.respond(reply, this.settledCursorTag);
     }
     if (hasData) this.recorder.onRecoveredReplies();
   }

@@ -5,7 +5,7 @@
  */
 import { DEFAULT_KNOBS } from '../../base/platform/knobs.js';
 import { effectOf, isBlocking, Kind, kindWithoutArguments } from '../commands/kinds.js';
-import { kindOfArguments } from '../commands/names.js';
+import { kindOfArguments } from '../commands/command-table.js';
 import { ByteQueue, type MemoryAccount } from '../framing/byte-queue.js';
 import { argumentsOf, CommandScanner } from '../framing/command-scanner.js';
 import { errorTextOf } from '../framing/reply-scanner.js';
@@ -152,7 +152,7 @@ export class CommandQueue {
   }
 
   /** Reserves the memory for the rest of the argument that is arriving. */
-  expectRest(): void {
+  reserveArgument(): void {
     this.bytes.expect(this.scanner.missingBytes);
   }
 
@@ -215,7 +215,7 @@ export class CommandQueue {
   }
 
   /** Sends all bytes without parsing them. The queue is unusable afterwards. */
-  sendRest(output: Output): void {
+  sendAll(output: Output): void {
     this.sendBytes(this.keptPosition + this.bytes.length, output);
   }
 

@@ -1,7 +1,7 @@
 /** The state of a client's connection at its server, as far as the server has confirmed it. Each new link gets this state. */
 import { BytesSet } from '../../base/resp/bytes-map.js';
-import type { MessagePlace } from '../messages/message-place.js';
-import type { Term } from '../servers/watched-server.js';
+import type { MessagePosition } from '../messages/message-position.js';
+import type { ServerIncarnation } from '../servers/watched-server.js';
 import type { BlockedCommand } from './blocked-command.js';
 import type { Transaction } from './transaction.js';
 
@@ -23,7 +23,7 @@ export class ConnectionState {
     ssubscribe: new BytesSet(),
   };
   /** The subscriber's position in the message backlog; null if its links request no positions. */
-  place: MessagePlace | null = null;
+  messagePosition: MessagePosition | null = null;
   isMonitor = false;
   /**
    * The mode of CLIENT REPLY, which the proxy applies itself. The server always replies, because only a reply proves that a command has
@@ -42,7 +42,7 @@ export class ConnectionState {
    * The incarnation that has acknowledged writes on an earlier link since the last WAIT; null if there were none, or the next master has
    * them.
    */
-  doubtedTerm: Term | null = null;
+  doubtedIncarnation: ServerIncarnation | null = null;
 
   get isSubscribed(): boolean {
     const { subscribe, psubscribe, ssubscribe } = this.subscriptions;

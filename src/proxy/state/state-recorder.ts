@@ -4,7 +4,7 @@ import { withTaggedCursor } from '../commands/cursors.js';
 import { isQueued, Kind } from '../commands/kinds.js';
 import type { ProxyContext } from '../context.js';
 import { argumentsOf } from '../framing/command-scanner.js';
-import { ElementStarts } from '../framing/element-starts.js';
+import { ElementPrefixes } from '../framing/element-prefixes.js';
 import { beginningOf, elementsOf, isErrorReply, ReplyType } from '../framing/reply-scanner.js';
 import type { CommandQueue } from './command-queue.js';
 import type { ConnectionState } from './connection-state.js';
@@ -17,7 +17,7 @@ const SCRIPT_FAILED = / script: [0-9a-f]{40}/;
 const HARMLESS = /^-ERR (?:MULTI calls can not be nested|WATCH inside MULTI is not allowed)/;
 
 /** Receives the further pieces of a streamed reply to EXEC. */
-export type StreamedExec = Pick<ElementStarts, 'add'>;
+export type StreamedExec = Pick<ElementPrefixes, 'add'>;
 
 export class StateRecorder {
   constructor(
@@ -52,7 +52,7 @@ export class StateRecorder {
     if (special.length === 0) return null;
     this.state.endTransaction();
     const byIndex = new Map(special.map((command) => [command.index, command]));
-    const elements = new ElementStarts((index, element) => {
+    const elements = new ElementPrefixes((index, element) => {
       const command = byIndex.get(index);
       if (command !== undefined) this.recordExecuted(command.kind, command.bytes, element, 0);
     });
@@ -103,7 +103,7 @@ export class StateRecorder {
         return context.scripts.clear();
       case Kind.Wait:
         state.lastWait = queue.head;
-        state.doubtedTerm = null;
+        state.doubtedIncarnation = null;
         return;
       case Kind.Multi:
         state.transaction ??= new Transaction(context, queue.head);
@@ -125,9 +125,9 @@ export class StateRecorder {
       case Kind.Setting:
         return this.recordSetting(argumentsOf(command));
       case Kind.ClientId:
-        return peer.noteToldId(Number(beginningOf(reply).slice(1)));
+        return peer.setReportedId(Number(beginningOf(reply).slice(1)));
       case Kind.Tracking:
-        return peer.noteTracking(argumentsOf(command));
+        return peer.recordTracking(argumentsOf(command));
       case Kind.Caching:
         state.caching = { args: argumentsOf(command), number: queue.head + 1 };
         return;
@@ -153,7 +153,7 @@ export class StateRecorder {
       else state.name = args[i + 1];
     }
     const id = idInHello(reply);
-    if (id !== null) this.peer.noteToldId(id);
+    if (id !== null) this.peer.setReportedId(id);
   }
 
   private recordSetting(args: readonly string[]): void {

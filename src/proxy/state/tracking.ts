@@ -3,8 +3,8 @@
  * immediately told to flush its cache. With REDIRECT, the receiver of the invalidations has another id on each new link.
  */
 import { isWord } from '../../base/resp/ascii.js';
-import { encodeReply } from '../own-replies.js';
-import type { Term, WatchedServer } from '../servers/watched-server.js';
+import { encodeReply } from '../proxy-replies.js';
+import type { ServerIncarnation, WatchedServer } from '../servers/watched-server.js';
 import type { ConnectionState } from './connection-state.js';
 
 export const INVALIDATION_CHANNEL = '__redis__:invalidate';
@@ -21,9 +21,9 @@ export interface Tracking {
 }
 
 /** The server and the connection id at which a client is currently connected. */
-export interface Place {
+export interface LinkEndpoint {
   readonly server: WatchedServer;
-  readonly term: Term;
+  readonly incarnation: ServerIncarnation;
   readonly clientId: number | null;
 }
 
@@ -37,10 +37,10 @@ export interface PeerEvents {
 /** A client as a tracker, and as the receiver of other trackers. Clients see nothing else of each other. */
 export class TrackingPeer {
   tracking: Tracking | null = null;
-  place: Place | null = null;
+  endpoint: LinkEndpoint | null = null;
   isClosed = false;
   /** The id that a server has reported to the client; null if the client has never asked. */
-  private toldId: number | null = null;
+  private reportedId: number | null = null;
   private hasHadTrackers = false;
   /** The clients whose invalidations are redirected to this one. */
   private readonly trackers = new Set<TrackingPeer>();
@@ -60,20 +60,20 @@ export class TrackingPeer {
   /** Whether the client seems to get the invalidations of trackers elsewhere. They know it by an id that ends with its link. */
   get hasUnknownTrackers(): boolean {
     return (
-      this.toldId !== null &&
+      this.reportedId !== null &&
       !this.hasHadTrackers &&
       this.state.subscriptions.subscribe.has(INVALIDATION_CHANNEL)
     );
   }
 
-  noteToldId(id: number): void {
-    this.forgetToldId();
-    this.toldId = id;
+  setReportedId(id: number): void {
+    this.forgetReportedId();
+    this.reportedId = id;
     this.peersById.set(id, this);
   }
 
   /** Records a CLIENT TRACKING that the server has accepted. */
-  noteTracking(args: readonly string[]): void {
+  recordTracking(args: readonly string[]): void {
     const earlier = this.tracking?.commands.filter((each) => each.join(' ') !== args.join(' ')) ?? [];
     this.endTracking();
     if (isWord(args[2], 'off')) return;
@@ -104,35 +104,35 @@ export class TrackingPeer {
   }
 
   /** With BCAST the cache may have been filled through other connections while this one had no link. */
-  onLinkReady(place: Place): void {
-    this.place = place;
-    if (this.tracking?.commands.some((args) => args.some((word) => isWord(word, 'bcast'))) === true)
+  onLinkReady(endpoint: LinkEndpoint): void {
+    this.endpoint = endpoint;
+    if (this.tracking?.commands.some((args) => args.some((arg) => isWord(arg, 'bcast'))) === true)
       this.flushCache();
   }
 
   onLinkLost(): void {
-    if (this.place !== null) this.flushCache();
-    this.place = null;
+    if (this.endpoint !== null) this.flushCache();
+    this.endpoint = null;
     for (const tracker of this.trackers) if (tracker !== this) tracker.events.onReceiverLost();
   }
 
   close(): void {
     this.isClosed = true;
-    this.place = null;
+    this.endpoint = null;
     this.endTracking();
-    this.forgetToldId();
+    this.forgetReportedId();
   }
 
-  private forgetToldId(): void {
-    const { toldId, peersById } = this;
-    if (toldId !== null && peersById.get(toldId) === this) peersById.delete(toldId);
+  private forgetReportedId(): void {
+    const { reportedId, peersById } = this;
+    if (reportedId !== null && peersById.get(reportedId) === this) peersById.delete(reportedId);
   }
 }
 
 /** The command with the id of the receiver's current link. Without a link it gets an id that no connection has. */
-export function withReceiverId(args: readonly string[], place: Place | null): readonly string[] {
+export function withReceiverId(args: readonly string[], endpoint: LinkEndpoint | null): readonly string[] {
   const index = redirectIndex(args);
-  return index < 0 ? args : args.with(index, String(place?.clientId ?? -1));
+  return index < 0 ? args : args.with(index, String(endpoint?.clientId ?? -1));
 }
 
 function redirectIndex(args: readonly string[]): number {

@@ -43,9 +43,9 @@ function doFailover(replication: Replication, client: Client, args: string[]): v
   }
   const options = parseFailover(client, args);
   if (options === null) return;
-  const problem = failoverProblem(replication, options);
-  if (problem !== null) {
-    reply.error(`ERR ${problem}`);
+  const error = failoverError(replication, options);
+  if (error !== null) {
+    reply.error(`ERR ${error}`);
     return;
   }
   const { target } = options;
@@ -109,7 +109,7 @@ function parseFailover(client: Client, args: readonly string[]): FailoverOptions
   return { target, force, timeoutMs };
 }
 
-function failoverProblem(replication: Replication, options: FailoverOptions): string | null {
+function failoverError(replication: Replication, options: FailoverOptions): string | null {
   if (replication.failover.isActive) return 'FAILOVER already in progress.';
   if (replication.role !== null) return 'FAILOVER is not valid when server is a replica.';
   if (replication.replicas.count === 0) return 'FAILOVER requires connected replicas.';

@@ -3,7 +3,7 @@ import { integerInRange } from '../../engine/commands/arguments.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import { LateReply } from '../../engine/server/clients/late-reply.js';
+import { DeferredReply } from '../../engine/server/clients/deferred-reply.js';
 import type { CommandSpec } from '../../engine/server/dispatch/command.js';
 import { isSentinel } from '../group/acknowledgement-gate.js';
 import type { Replication } from '../replication.js';
@@ -107,7 +107,7 @@ function becomeMaster(replication: Replication, client: Client): void {
     reply.error(`NOTSAFE This replica ${cause}. Send REPLICAOF NO ONE outside a transaction to promote it.`);
     return;
   }
-  const late = new LateReply(client);
+  const late = new DeferredReply(client);
   replication.group.campaign('ordered', (refusal) => {
     const user = server.clients.describe(client);
     if (refusal === null) {
@@ -116,12 +116,12 @@ function becomeMaster(replication: Replication, client: Client): void {
     } else {
       server.log.warning(`This server does not become master (user request from '${user}'): ${refusal}.`);
     }
-    late.give(() => {
+    late.send(() => {
       if (refusal === null) reply.ok();
       else reply.error(`NOTSAFE Acknowledged writes could be lost: ${refusal}.`);
     });
   });
-  if (server.dispatcher.deniesBlocking || client.connection === null) late.give(() => reply.ok());
+  if (server.dispatcher.deniesBlocking || client.connection === null) late.send(() => reply.ok());
   else late.wait();
 }
 

@@ -3,12 +3,12 @@ import { integerArgument, integerInRange } from '../../engine/commands/arguments
 import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
 import { LOADING } from '../../engine/persistence/loading.js';
 import type { SnapshotContents } from '../../engine/persistence/replica-snapshots.js';
-import { isWord, splitWords, toLowerAscii } from '../../base/resp/ascii.js';
+import { isWord, splitArgs, toLowerAscii } from '../../base/resp/ascii.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandFlag, CommandSpec } from '../../engine/server/dispatch/command.js';
-import { answerCandidate, applyRecord, introduceMember } from '../group/introduction.js';
-import { saveRole } from '../group/saved-role.js';
+import { handleVoteRequest, applyRecord, introduceMember } from '../group/replconf-handlers.js';
+import { saveRole } from '../group/save-role.js';
 import { toOffset } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import { ALL_DIALECTS_CAPABILITY, REDIS_8_CAPABILITY, valkeyVersionOf } from '../master/replica-kind.js';
@@ -25,9 +25,9 @@ import {
 import { VERIFY_RECORD_PREFIX } from '../consistency/protocol.js';
 
 /** The longest host name, as in Redis. */
-const HOST_LIMIT = 256;
+const MAX_HOST_LENGTH = 256;
 const NODE_ID = /^[0-9a-f]{40}$/;
-const BETWEEN_SERVERS: readonly CommandFlag[] = ['admin', 'noscript', 'no_async_loading', 'no_multi'];
+const SYNC_COMMAND_FLAGS: readonly CommandFlag[] = ['admin', 'noscript', 'no_async_loading', 'no_multi'];
 
 export function syncCommands(replication: Replication): CommandSpec[] {
   return [
@@ -48,7 +48,7 @@ export function syncCommands(replication: Replication): CommandSpec[] {
       since: '2.8.0',
       group: 'server',
       arity: -3,
-      flags: BETWEEN_SERVERS,
+      flags: SYNC_COMMAND_FLAGS,
       handler: (client, request) => doPsync(replication, client, request.texts()),
     },
     {
@@ -57,7 +57,7 @@ export function syncCommands(replication: Replication): CommandSpec[] {
       since: '1.0.0',
       group: 'server',
       arity: 1,
-      flags: BETWEEN_SERVERS,
+      flags: SYNC_COMMAND_FLAGS,
       handler: (client) => {
         if (replication.sync.mayServe(client)) replication.sync.beginFullResync(client, true);
       },
@@ -77,10 +77,10 @@ function doReplconf(replication: Replication, client: Client, request: Request):
     replication.onMigrationRecord(request, client.kind === 'master');
   else if (request.count % 2 === 0) client.reply.error(SYNTAX_ERROR);
   else if (request.count > 1 && request.isWord(1, 'ack')) acknowledge(replication, client, request, 1);
-  else takeOptions(replication, client, request);
+  else handleOptions(replication, client, request);
 }
 
-function takeOptions(replication: Replication, client: Client, request: Request): void {
+function handleOptions(replication: Replication, client: Client, request: Request): void {
   const { reply } = client;
   const args = request.texts();
   const options = replication.sync.replconfOptionsOf(client);
@@ -92,7 +92,7 @@ function takeOptions(replication: Replication, client: Client, request: Request)
     }
     if (option === 'getack') {
       // A member of a durable group acknowledges at the end of the turn.
-      if (replication.acknowledged.group.isEnabled) replication.turnEnd.noteAckRequest();
+      if (replication.acknowledged.group.isEnabled) replication.turnEnd.onAckRequest();
       else replication.role?.acknowledge();
       return;
     }
@@ -104,19 +104,19 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       offerHistory(replication, client, args[i + 1]);
       return;
     }
-    if (option === 'verify') return replication.consistency.answerOperator(client, args[i + 1]);
+    if (option === 'verify') return replication.consistency.handleVerifyCommand(client, args[i + 1]);
     if (option === 'fingerprint')
       return reply.bulk(JSON.stringify(replication.consistency.participation(args[i + 1])));
     if (option === 'dataset-origin') {
       // Before the end of the load this server does not know what it has.
       if (client.server.persistenceStatus.loading !== null) reply.error(LOADING);
-      else reply.simple(`ORIGIN ${replication.reports.answer(client, options, args[i + 1])}`);
+      else reply.simple(`ORIGIN ${replication.reports.handleQuery(client, options, args[i + 1])}`);
       return;
     }
     if (option === 'catch-up') {
-      options.catchUpPlace = args[i + 1];
+      options.catchUpPosition = args[i + 1];
       options.isFollower = true;
-      replication.takeGroupPlace();
+      replication.adoptGroupPosition();
       const refusal = replication.syncRefusal(options);
       if (refusal === null) reply.ok();
       else reply.error(refusal);
@@ -132,11 +132,11 @@ function takeOptions(replication: Replication, client: Client, request: Request)
       return;
     }
     if (option === 'handicap') {
-      reply.integer(replication.group.handicap);
+      reply.integer(replication.group.electionPenalty);
       return;
     }
     if (option === 'prepare') {
-      answerCandidate(replication.group, client, args.slice(i + 1));
+      handleVoteRequest(replication.group, client, args.slice(i + 1));
       return;
     }
     if (option === 'group' && client.isTrusted) {
@@ -153,7 +153,7 @@ function takeOptions(replication: Replication, client: Client, request: Request)
   reply.ok();
 }
 
-/** The two forms of a record about a slot move (cluster/move-records.ts); null for any other option. */
+/** The two forms of a record about a slot move (cluster/slot-move-records.ts); null for any other option. */
 function slotRecordIn(option: string, value: string): string | null {
   if (option === 'slot-import') return value;
   return option === 'capa' && value.startsWith(SLOT_RECORD_PREFIX)
@@ -211,7 +211,7 @@ function setOption(
       return true;
     }
     case 'ip-address':
-      if (value.length >= HOST_LIMIT) {
+      if (value.length >= MAX_HOST_LENGTH) {
         reply.error(
           `ERR REPLCONF ip-address provided by replica instance is too long: ${value.length} bytes`,
         );
@@ -224,7 +224,7 @@ function setOption(
       if (isWord(value, 'eof')) options.supportsEof = true;
       else if (isWord(value, 'psync2')) options.supportsPsync2 = true;
       else if (isWord(value, ALL_DIALECTS_CAPABILITY)) options.readsAllDialects = true;
-      else if (isWord(value, INTERLEAVING_CAPABILITY)) options.takesInterleaved = true;
+      else if (isWord(value, INTERLEAVING_CAPABILITY)) options.supportsInterleaving = true;
       else if (isWord(value, REDIS_8_CAPABILITY)) options.isRedis8 = true;
       return true;
     // Redis 8 announces with these options that it would also accept a snapshot without compression or checksum.
@@ -270,11 +270,11 @@ function setOption(
 
 /** Parses which parts of the dataset the snapshot is to contain. Returns an error text for an unknown part. */
 function parseFilter(text: string): SnapshotContents | string {
-  const words = splitWords(text);
-  if (words === null) return 'ERR Missing rdb-filter-only values';
+  const filters = splitArgs(text);
+  if (filters === null) return 'ERR Missing rdb-filter-only values';
   let functions = false;
-  for (const word of words) {
-    if (!isWord(word, 'functions')) return `ERR Unsupported rdb-filter-only option: ${word}`;
+  for (const filterName of filters) {
+    if (!isWord(filterName, 'functions')) return `ERR Unsupported rdb-filter-only option: ${filterName}`;
     functions = true;
   }
   return { data: false, functions };
@@ -328,5 +328,5 @@ function servePsync(replication: Replication, client: Client, replid: string, of
     server.log.warning(`Replica client id #${client.id} asks for synchronization but with a wrong offset`);
     return;
   }
-  replication.sync.answerPsync(client, { replid, offset });
+  replication.sync.handlePsync(client, { replid, offset });
 }

@@ -3,7 +3,7 @@
  * replication stream. The master also runs the checks, on request and every `consistency-check-interval`. Nothing is repaired without an
  * operator, but a server that differs from the majority is elected only as a last resort.
  */
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import type { Timer } from '../../base/platform/platform.js';
 import { isWord } from '../../base/resp/ascii.js';
 import { SYNTAX_ERROR } from '../../engine/commands/error-texts.js';
@@ -16,7 +16,7 @@ import type { Server } from '../../engine/server/server.js';
 import { bestAddress } from '../../failover/durable/addresses.js';
 import { formatAddress } from '../../failover/durable/group-record.js';
 import type { Replication } from '../replication.js';
-import { Check, type RoundStarter } from './check.js';
+import { ConsistencyCheck, type RoundStarter } from './consistency-check.js';
 import { LastResult } from './last-result.js';
 import { Participant, RemoteParticipant } from './participant.js';
 import {
@@ -43,7 +43,7 @@ export class Consistency {
   /** Called at the master, at the end of each check. */
   readonly listeners: ((report: CheckReport) => void)[] = [];
   private round: { readonly id: string; readonly walk: FingerprintWalk } | null = null;
-  private running: { readonly check: Check; readonly timer: Timer } | null = null;
+  private running: { readonly check: ConsistencyCheck; readonly timer: Timer } | null = null;
   private report: CheckReport | null = null;
   private serial = 0;
   private consideredAtMs = 0;
@@ -79,7 +79,7 @@ export class Consistency {
   get isOutvoted(): boolean {
     const { summary } = this.lastResult;
     const outvoted = summary === null ? null : outvotedIn(summary);
-    return outvoted !== null && outvoted.length > 0 && outvoted.includes(this.ownName);
+    return outvoted !== null && outvoted.length > 0 && outvoted.includes(this.localName);
   }
 
   /** Handles a consistency record from the master's stream, given without its prefix. */
@@ -89,7 +89,7 @@ export class Consistency {
   }
 
   /** REPLCONF VERIFY */
-  answerOperator({ reply }: Client, action: string): void {
+  handleVerifyCommand({ reply }: Client, action: string): void {
     if (isWord(action, 'resync'))
       return this.resynchronize()
         ? reply.ok()
@@ -143,20 +143,23 @@ export class Consistency {
     if (this.running !== null) return;
     const { clock, timers } = this.server.platform;
     const { replid } = this.replication.history.identity;
-    const check = new Check(this.participants(), this.beginRound, clock.monotonicMs());
+    const check = new ConsistencyCheck(this.participants(), this.beginRound, clock.monotonicMs());
     this.serial++;
     this.report = null;
     this.running = { check, timer: timers.every(STEP_MS, () => this.step(check, replid)) };
   }
 
-  private get ownName(): string {
+  private get localName(): string {
     const { record, memberId } = this.replication.group;
-    const own = record?.members.find(({ id }) => id === memberId);
-    return this.server.config.values['durable-name'] || (own === undefined ? 'master' : formatAddress(own));
+    const localMember = record?.members.find(({ id }) => id === memberId);
+    return (
+      this.server.config.values['durable-name'] ||
+      (localMember === undefined ? 'master' : formatAddress(localMember))
+    );
   }
 
   private participants(): Participant[] {
-    const { server, ownName } = this;
+    const { server, localName } = this;
     const { record, memberId } = this.replication.group;
     const replicas = record?.members
       .filter(({ id }) => id !== memberId && !record.witnesses.includes(id))
@@ -164,10 +167,10 @@ export class Consistency {
         (each) =>
           new RemoteParticipant(server, each.name ?? formatAddress(each), each.id, bestAddress(record, each)),
       );
-    return [new Participant(ownName, (roundId) => this.participation(roundId)), ...(replicas ?? [])];
+    return [new Participant(localName, (roundId) => this.participation(roundId)), ...(replicas ?? [])];
   }
 
-  private step(check: Check, replid: string): void {
+  private step(check: ConsistencyCheck, replid: string): void {
     const { server, replication } = this;
     if (!this.isLeading || replication.history.identity.replid !== replid) return this.cancel();
     // The writes of a suspended script are in the dataset, but not yet in the stream.

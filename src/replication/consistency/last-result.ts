@@ -1,5 +1,5 @@
 /** The result of the group's last consistency check. It is in a file, so that a restart neither hides a difference nor delays the next check. */
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import { isSystemError, systemErrorText } from '../../base/platform/system-errors.js';
 import type { InfoWriter } from '../../engine/server/info.js';
 import type { Server } from '../../engine/server/server.js';

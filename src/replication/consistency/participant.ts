@@ -1,5 +1,5 @@
 /** One server in a consistency check, as the master sees it. */
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import type { Address } from '../../base/platform/platform.js';
 import type { CommandLink } from '../../client/command-link.js';
 import { ReplyError, type Reply } from '../../client/reply.js';
@@ -9,7 +9,7 @@ import { FINGERPRINT_VERSION, participationShape, UNSUPPORTED, type Participatio
 
 export class Participant {
   /** The server's last response; null while a request is pending. */
-  answer: Participation | null = null;
+  response: Participation | null = null;
   /** Why the server was dropped from the check; null while it takes part. */
   problem: string | null = null;
   /** The number of rounds that had to be repeated because of this server. */
@@ -21,8 +21,8 @@ export class Participant {
     private readonly read: (roundId: string) => Participation | null,
   ) {}
 
-  ask(roundId: string): void {
-    this.answer = this.read(roundId);
+  request(roundId: string): void {
+    this.response = this.read(roundId);
   }
 
   drop(problem: string): void {
@@ -45,7 +45,7 @@ export class RemoteParticipant extends Participant {
     address: Address,
   ) {
     super(name, (roundId) => {
-      this.link.send(['REPLCONF', 'FINGERPRINT', roundId], (reply) => this.take(reply));
+      this.link.send(['REPLCONF', 'FINGERPRINT', roundId], (reply) => this.onReply(reply));
       return null;
     });
     this.link = openPeerLink(server, address, () => this.drop('the master cannot reach its server'));
@@ -55,15 +55,15 @@ export class RemoteParticipant extends Participant {
     this.link.close();
   }
 
-  private take(reply: Reply): void {
+  private onReply(reply: Reply): void {
     if (reply instanceof ReplyError)
       return this.drop(
         reply.message.includes('Unrecognized REPLCONF') ? UNSUPPORTED : `it replies ${reply.message}`,
       );
-    const answer = typeof reply === 'string' ? parseJson(reply, participationShape) : null;
-    if (answer?.version !== FINGERPRINT_VERSION) this.drop('it runs a release with another kind of check');
-    else if (answer.state !== 'unlinked' && answer.memberId !== this.memberId)
+    const response = typeof reply === 'string' ? parseJson(reply, participationShape) : null;
+    if (response?.version !== FINGERPRINT_VERSION) this.drop('it runs a release with another kind of check');
+    else if (response.state !== 'unlinked' && response.memberId !== this.memberId)
       this.drop('another server answers at its address');
-    else this.answer = answer;
+    else this.response = response;
   }
 }

@@ -10,12 +10,12 @@
  * | `REPLCONF VERIFY RESYNC` | `vedette group resync`, to a replica | OK |
  */
 import * as v from 'valibot';
-import { count, hex, type Shaped } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shaped } from '../../base/platform/json-schemas.js';
 
 export const VERIFY_RECORD_PREFIX = 'verify ';
 /** Fingerprints of different versions cannot be compared. */
 export const FINGERPRINT_VERSION = 1;
-export const MOST_BUCKETS = 16_384;
+export const MAX_BUCKETS = 16_384;
 export const UNSUPPORTED = 'it runs a release without this check';
 
 /** The outcome of a check. `incomplete`: some servers did not respond, and the others agree. */
@@ -25,7 +25,7 @@ const names = v.array(v.string());
 
 const roundShape = v.object({
   id: hex,
-  bucketCount: v.pipe(count, v.minValue(1), v.maxValue(MOST_BUCKETS)),
+  bucketCount: v.pipe(count, v.minValue(1), v.maxValue(MAX_BUCKETS)),
   listedBuckets: v.array(count),
 });
 /** Each server hashes its dataset at the offset of this record. */

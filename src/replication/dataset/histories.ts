@@ -12,15 +12,16 @@ export interface HistoryEnd {
 export interface SharedPoint {
   readonly offset: number;
   /** The index of the shared history in each list. */
-  readonly ownIndex: number;
+  readonly localIndex: number;
   readonly otherIndex: number;
 }
 
 /** The last position that two lists of histories share; null if they share none. Both lists have the newest history first. */
-export function sharedPoint(own: readonly HistoryEnd[], other: readonly HistoryEnd[]): SharedPoint | null {
-  for (const [ownIndex, { replid, end }] of own.entries()) {
+export function sharedPoint(local: readonly HistoryEnd[], other: readonly HistoryEnd[]): SharedPoint | null {
+  for (const [localIndex, { replid, end }] of local.entries()) {
     const otherIndex = other.findIndex((history) => history.replid === replid);
-    if (otherIndex !== -1) return { offset: Math.min(end, other[otherIndex].end) - 1, ownIndex, otherIndex };
+    if (otherIndex !== -1)
+      return { offset: Math.min(end, other[otherIndex].end) - 1, localIndex, otherIndex };
   }
   return null;
 }

@@ -1,5 +1,5 @@
 /**
- * The identity of a dataset: which one it is, and which writes it has. Pure. comparison.ts compares two of them.
+ * The identity of a dataset: which one it is, and which writes it has. Pure. dataset-comparison.ts compares two of them.
  *
  * - The *label* names the dataset of a group of `vedette serve`. Founding and `separate` give a new id, to which roles are bound,
  *   such as the owner of a backup location. They also start a new *branch*, and so do a restore and `accept-loss`.
@@ -9,7 +9,7 @@
  * Stock and manually configured servers have only positions.
  */
 import * as v from 'valibot';
-import { count, hex, type Shaped } from '../../base/platform/json-shapes.js';
+import { count, hex, type Shaped } from '../../base/platform/json-schemas.js';
 
 export const BRANCH_CAUSES = ['founding', 'start-empty', 'separate', 'restore', 'accept-loss'] as const;
 export type BranchCause = (typeof BRANCH_CAUSES)[number];

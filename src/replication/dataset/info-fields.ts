@@ -1,6 +1,6 @@
 /** A dataset's identity in INFO: parses it from any server's INFO, and formats the fields that a member's server adds. Pure. */
 import * as v from 'valibot';
-import { hex } from '../../base/platform/json-shapes.js';
+import { hex } from '../../base/platform/json-schemas.js';
 import { fieldsOfValue, keyCountIn, type InfoFields } from '../../client/info.js';
 import { formatHistories, historiesInInfo, parseHistories, type HistoryEnd } from './histories.js';
 import { labelShape, type DatasetIdentity, type DatasetLabel, type ShardPosition } from './identity.js';
@@ -67,7 +67,7 @@ export function datasetFields(
 
 function writesEndIn(info: InfoFields, histories: readonly HistoryEnd[]): HistoryEnd | null {
   if (histories.length === 0) return null;
-  const told = info.get('dataset_writes_end');
-  if (told !== undefined) return parseHistories(told).at(0) ?? null;
+  const reported = info.get('dataset_writes_end');
+  if (reported !== undefined) return parseHistories(reported).at(0) ?? null;
   return info.get('repl_backlog_active') === '1' ? histories[0] : null;
 }

@@ -2,27 +2,27 @@
  * The AOF as a long replication backlog: how far back it serves a partial resynchronisation, and which incremental files are kept for that
  * after a rewrite has replaced them.
  */
-import { SHORT_ABSENCE_MS, SILENCE_MS } from '../../failover/durable/times.js';
+import { SHORT_ABSENCE_MS, REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Span } from '../../engine/persistence/aof/backlog-index.js';
-import { incrementName, type LogFile } from '../../engine/persistence/aof/manifest.js';
+import { incrementName, type AofFile } from '../../engine/persistence/aof/manifest.js';
 import type { Server } from '../../engine/server/server.js';
 import type { Backlog, StreamCursor } from '../backlog.js';
 import type { DurableGroup } from '../group/durable-group.js';
 import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { Replicas } from '../master/replicas.js';
-import { Absences } from './absences.js';
+import { AbsentReplicas } from './absent-replicas.js';
 import { DiskCursor, type DiskCursorContext } from './disk-cursor.js';
 import { StreamRecorder } from './stream-recorder.js';
 
 /** A member that has failed is recorded as out of sync (`away`) well within this time. */
-const UNNOTICED_SECONDS = Math.ceil((2 * (SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
+const FAILURE_DETECTION_SECONDS = Math.ceil((2 * (REPLICA_SILENCE_MS + SHORT_ABSENCE_MS)) / 1000);
 /**
  * Slow writes cause many rewrites with small incremental files. Their number is limited, because each is examined every second, and is in
  * the index of all later ones.
  */
-const MOST_KEPT_INCREMENTS = 64;
+const MAX_KEPT_INCREMENTS = 64;
 /** The placeholder name of the replicas for which an earlier process has kept incremental files. */
 const EARLIER_REPLICAS = '';
 
@@ -40,11 +40,11 @@ export class DiskBacklog {
   /**
    * The out-of-sync members. All servers of a durable group know them from its record, so the next master keeps the incremental files too.
    */
-  private readonly awayMembers = new Absences();
+  private readonly outOfSyncMembers = new AbsentReplicas();
   /** The other disconnected replicas of this server, remembered for `repl-backlog-ttl`. */
-  private readonly goneReplicas = new Absences();
+  private readonly goneReplicas = new AbsentReplicas();
   /** The offsets of the last seconds in which the group had a master, the oldest first. */
-  private readonly recentOffsets: number[] = Array.from({ length: UNNOTICED_SECONDS }, () => 0);
+  private readonly recentOffsets: number[] = Array.from({ length: FAILURE_DETECTION_SECONDS }, () => 0);
 
   constructor(
     private readonly server: Server,
@@ -57,7 +57,7 @@ export class DiskBacklog {
     this.recorder = new StreamRecorder(history, server.knobs);
     aof.backlog = this.recorder;
     aof.directory.chooseKept = () => this.chooseKept();
-    aof.openListeners.push(() => this.noteEarlierReplicas());
+    aof.openListeners.push(() => this.recordEarlierReplicas());
     history.firstOffsetOnDisk = () => (aof.isComplete ? this.firstOffset : Infinity);
     config.follow(['repl-backlog-disk-size'], () =>
       this.recorder.setEnabled(config.values['repl-backlog-disk-size'] > 0),
@@ -93,7 +93,7 @@ export class DiskBacklog {
         pathOf: (span) => aof.directory.pathOf(this.nameOf(span)),
         examine,
         onReadable,
-        onDamage: (span, reason) => {
+        onCorruption: (span, reason) => {
           recorder.drop(recorder.spans.indexOf(span) + 1);
           // Rewrite the AOF, because the next start would fail at the same byte.
           if (span.sequence >= this.firstLoadedSequence) aof.rewrites.schedule();
@@ -106,7 +106,7 @@ export class DiskBacklog {
   }
 
   onReplicaGone({ name, port, options, isOnline }: ReplicaSession): void {
-    if (!isOnline || port === 0 || options.memberId !== null || options.catchUpPlace !== null) return;
+    if (!isOnline || port === 0 || options.memberId !== null || options.catchUpPosition !== null) return;
     this.goneReplicas.endIf((each) => each === name);
     this.goneReplicas.begin(name, this.history.offset, this.server.steadyNowMs);
   }
@@ -142,11 +142,11 @@ export class DiskBacklog {
 
   /** No replica is expected to request the stream up to this offset. */
   private get unneededOffset(): number {
-    const { firstOffset, awayMembers, goneReplicas } = this;
+    const { firstOffset, outOfSyncMembers, goneReplicas } = this;
     const { aofLastWriteOk, aofLastRewriteOk } = this.server.persistenceStatus;
     // The disk may be full.
     if (!aofLastWriteOk || !aofLastRewriteOk) return Infinity;
-    if (awayMembers.mayResumeFrom(firstOffset) || goneReplicas.mayResumeFrom(firstOffset)) return 0;
+    if (outOfSyncMembers.mayResumeFrom(firstOffset) || goneReplicas.mayResumeFrom(firstOffset)) return 0;
     const group = this.group();
     let offset = group.isEnabled ? this.recentOffsets[0] : Infinity;
     const inMemoryOffset = this.history.offset - this.server.config.values['repl-backlog-size'];
@@ -159,25 +159,25 @@ export class DiskBacklog {
   }
 
   /** Returns the replaced incremental files that are kept, and drops the spans of all others. */
-  private chooseKept(): LogFile[] {
+  private chooseKept(): AofFile[] {
     const { recorder, firstLoadedSequence, reachBytes } = this;
     const { directory } = this.aof;
     this.updateAbsences();
-    recorder.drop(Math.max(0, recorder.placeOf(this.firstOffset)));
+    recorder.drop(Math.max(0, recorder.spanIndexOf(this.firstOffset)));
     const { unneededOffset } = this;
-    const kept: LogFile[] = [];
+    const kept: AofFile[] = [];
     this.keptBytes = 0;
-    for (let place = recorder.spans.length - 1; place >= 0; place--) {
-      const span = recorder.spans[place];
+    for (let index = recorder.spans.length - 1; index >= 0; index--) {
+      const span = recorder.spans[index];
       if (span.sequence >= firstLoadedSequence || span.sequence === kept.at(-1)?.sequence) continue;
       const file = directory.manifest.history.find(({ name }) => name === this.nameOf(span));
       const keptBytes = this.keptBytes + (directory.sizeOf(this.nameOf(span)) ?? 0);
-      const endOffset = recorder.spans.at(place + 1)?.offset ?? recorder.writtenOffset;
+      const endOffset = recorder.spans.at(index + 1)?.offset ?? recorder.writtenOffset;
       // Allow twice the reach, because an incremental file grows to the size of the base, and is kept entirely even if only its last byte
       // is needed.
-      const isTooMuch = keptBytes > 2 * reachBytes || kept.length === MOST_KEPT_INCREMENTS;
+      const isTooMuch = keptBytes > 2 * reachBytes || kept.length === MAX_KEPT_INCREMENTS;
       if (file === undefined || endOffset <= unneededOffset || isTooMuch) {
-        recorder.drop(place + 1);
+        recorder.drop(index + 1);
         break;
       }
       kept.push(file);
@@ -189,8 +189,8 @@ export class DiskBacklog {
   private updateAbsences(): void {
     const { steadyNowMs: nowMs, config } = this.server;
     const away: readonly string[] = this.group().record?.away ?? [];
-    for (const id of away) this.awayMembers.begin(id, this.history.offset, nowMs);
-    this.awayMembers.endIf((id) => !away.includes(id));
+    for (const id of away) this.outOfSyncMembers.begin(id, this.history.offset, nowMs);
+    this.outOfSyncMembers.endIf((id) => !away.includes(id));
     const ttlMs = config.values['repl-backlog-ttl'] * 1000 || Infinity;
     this.goneReplicas.endIf(
       (name, sinceMs) =>
@@ -198,7 +198,7 @@ export class DiskBacklog {
     );
   }
 
-  private noteEarlierReplicas(): void {
+  private recordEarlierReplicas(): void {
     const { spans, writtenOffset } = this.recorder;
     if (spans.length > 0 && this.aof.directory.manifest.history.length > 0 && !this.group().isEnabled)
       this.goneReplicas.begin(EARLIER_REPLICAS, writtenOffset, this.server.steadyNowMs);

@@ -5,7 +5,7 @@
 import type { Span } from '../../engine/persistence/aof/backlog-index.js';
 import type { FileHandle, Platform } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
-import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import type { Backlog, BacklogCursor, StreamCursor } from '../backlog.js';
 import { toOffset } from '../identity.js';
 import { SpanDecoder } from './span-decoder.js';
@@ -23,7 +23,7 @@ export interface DiskCursorContext {
   readonly examine: (commands: Buffer, offset: number) => void;
   readonly onReadable: () => void;
   /** The owner closes the cursor after `onCorruption` or `onDropped`. */
-  readonly onDamage: (span: Span, reason: string) => void;
+  readonly onCorruption: (span: Span, reason: string) => void;
   readonly onDropped: () => void;
 }
 
@@ -86,7 +86,7 @@ export class DiskCursor implements StreamCursor {
     const { offset } = this;
     const { backlog, recorder } = this.context;
     if (offset + 1 < backlog.first) return false;
-    const isInLog = offset < recorder.writtenOffset && recorder.placeOf(offset) !== -1;
+    const isInLog = offset < recorder.writtenOffset && recorder.spanIndexOf(offset) !== -1;
     return !isInLog || backlog.offset - offset <= backlog.sizeBytes / 2;
   }
 
@@ -98,12 +98,12 @@ export class DiskCursor implements StreamCursor {
     if (this.isClosed) return;
     const { context, decoder, reading, offset } = this;
     const { spans, writtenOffset, writeListeners } = context.recorder;
-    const place = context.recorder.placeOf(offset);
-    if (place === -1) return context.onDropped();
+    const index = context.recorder.spanIndexOf(offset);
+    if (index === -1) return context.onDropped();
     if (offset >= writtenOffset) return void writeListeners.push(this.fetchSoon);
-    if (reading?.span !== spans[place]) return this.open(spans[place]);
-    const bytes = decoder.decode(Math.min(writtenOffset, spans.at(place + 1)?.offset ?? Infinity));
-    if (decoder.damage !== null) return this.fail(reading.span, decoder.damage);
+    if (reading?.span !== spans[index]) return this.open(spans[index]);
+    const bytes = decoder.decode(Math.min(writtenOffset, spans.at(index + 1)?.offset ?? Infinity));
+    if (decoder.corruption !== null) return this.fail(reading.span, decoder.corruption);
     if (bytes.length === 0) return this.readBlock(reading.span, reading.file);
     this.decoded = bytes.subarray(bytes.length - (decoder.offset - offset));
     this.isFetching = false;
@@ -125,7 +125,7 @@ export class DiskCursor implements StreamCursor {
   }
 
   private readBlock(span: Span, file: FileHandle): void {
-    const room = this.decoder.room();
+    const room = this.decoder.freeSpace();
     file.read(
       room.length,
       (error, bytes) => {
@@ -139,7 +139,7 @@ export class DiskCursor implements StreamCursor {
   }
 
   private fail(span: Span, reason: string): void {
-    if (!this.isClosed) this.context.onDamage(span, `at byte ${this.decoder.checkedBytes}: ${reason}`);
+    if (!this.isClosed) this.context.onCorruption(span, `at byte ${this.decoder.checkedBytes}: ${reason}`);
   }
 
   private closeFile(): void {

@@ -5,15 +5,15 @@
 import { EDITS_PREFIX, type Span } from '../../engine/persistence/aof/backlog-index.js';
 import { extendChecksum, formatChecksum } from '../../engine/persistence/aof/checksum.js';
 import { isMark, isMarkWith, offsetOfMark } from '../../engine/persistence/aof/position-marks.js';
-import { allocateBytes, copyBytes, NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { Request } from '../../base/resp/request.js';
 import { applyEdits } from './stream-edits.js';
-import { LARGEST_SECTION_BYTES } from './stream-recorder.js';
+import { MAX_SECTION_BYTES } from './stream-recorder.js';
 
 /** The bytes that are read and decoded in one turn, unless a section is larger. */
 const BLOCK_BYTES = 128 * 1024;
 /** The maximum size of a section with its edits, which may repeat all of the stream in base64. */
-const LARGEST_INPUT_BYTES = 3 * LARGEST_SECTION_BYTES;
+const MAX_INPUT_BYTES = 3 * MAX_SECTION_BYTES;
 const LF = 10;
 const HASH = 35;
 
@@ -21,7 +21,7 @@ export class SpanDecoder {
   /** The offset of the last byte that was decoded. */
   offset = 0;
   /** Why the rest of the span cannot be decoded; null if no corruption was found. */
-  damage: string | null = null;
+  corruption: string | null = null;
   private readonly request = new Request();
   private input = NO_BYTES;
   /** The length of the file before `input`. */
@@ -49,19 +49,19 @@ export class SpanDecoder {
   }
 
   /** The buffer space for the next bytes of the file. It grows with an incomplete command, because that is parsed again each time. */
-  room(): Buffer {
+  freeSpace(): Buffer {
     const { input, sectionStart, end } = this;
-    const roomBytes = Math.max(BLOCK_BYTES, end - this.at);
-    if (end + roomBytes > input.length) {
+    const freeBytes = Math.max(BLOCK_BYTES, end - this.at);
+    if (end + freeBytes > input.length) {
       const keptBytes = end - sectionStart;
-      if (keptBytes + roomBytes > input.length) this.input = allocateBytes(2 * keptBytes + BLOCK_BYTES);
+      if (keptBytes + freeBytes > input.length) this.input = allocateBytes(2 * keptBytes + BLOCK_BYTES);
       input.copy(this.input, 0, sectionStart, end);
       this.bytesBefore += sectionStart;
       this.at -= sectionStart;
       this.end = keptBytes;
       this.sectionStart = 0;
     }
-    return this.input.subarray(this.end, this.end + roomBytes);
+    return this.input.subarray(this.end, this.end + freeBytes);
   }
 
   /** Consumes the next bytes of the file, which fit into the {@link freeSpace} and may already lie there. */
@@ -74,7 +74,7 @@ export class SpanDecoder {
   decode(endOffset: number): Buffer {
     const { input, end, request } = this;
     this.outputBytes = 0;
-    while (this.offset < endOffset && this.outputBytes < BLOCK_BYTES && this.damage === null) {
+    while (this.offset < endOffset && this.outputBytes < BLOCK_BYTES && this.corruption === null) {
       const { at } = this;
       if (request.locate(input, at, end)) {
         this.at = request.end;
@@ -82,12 +82,12 @@ export class SpanDecoder {
       }
       const newline = at < end && input[at] === HASH ? input.indexOf(LF, at) : -1;
       if (newline === -1 || newline >= end) {
-        if (end - this.sectionStart > LARGEST_INPUT_BYTES) this.damage = 'no mark follows';
+        if (end - this.sectionStart > MAX_INPUT_BYTES) this.corruption = 'no mark follows';
         break;
       }
       const line = input.latin1Slice(at, newline - 1);
       this.at = newline + 1;
-      if (isMark(line)) this.damage = this.endSection(line, at, endOffset);
+      if (isMark(line)) this.corruption = this.endSection(line, at, endOffset);
       else if (line.startsWith(EDITS_PREFIX)) this.edits.push(line.slice(EDITS_PREFIX.length));
     }
     return this.output.subarray(0, this.outputBytes);
@@ -104,8 +104,7 @@ export class SpanDecoder {
     const checksum = extendChecksum(this.checksum, input, sectionStart, markStart);
     if (!this.isConfirmed(mark, checksum)) return 'the checksum of the next mark is wrong';
     const sizeBytes = offsetOfMark(mark, this.offset) - this.offset;
-    const isPossible =
-      sizeBytes >= 0 && sizeBytes <= Math.min(LARGEST_SECTION_BYTES, endOffset - this.offset);
+    const isPossible = sizeBytes >= 0 && sizeBytes <= Math.min(MAX_SECTION_BYTES, endOffset - this.offset);
     if (!isPossible || !this.addStream(markStart, sizeBytes)) return 'the offset of the next mark is wrong';
     this.outputBytes += sizeBytes;
     this.offset += sizeBytes;

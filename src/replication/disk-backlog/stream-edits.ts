@@ -12,8 +12,8 @@
  * every offset at which it can stop is also the end of a command at all other servers.
  */
 import { EDITS_PREFIX } from '../../engine/persistence/aof/backlog-index.js';
-import type { ByteRun } from '../../engine/persistence/aof/log-backlog.js';
-import { NO_BYTES } from '../../base/resp/byte-ranges.js';
+import type { ByteRun } from '../../engine/persistence/aof/aof-backlog.js';
+import { NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import { Request } from '../../base/resp/request.js';
 import type { BacklogCursor } from '../backlog.js';
@@ -108,10 +108,10 @@ export class EditWriter {
   private endEdit(): void {
     const { edit, count, line } = this;
     if (count === 0) return;
-    const word = edit === '=' || edit === '-' ? `${edit}${count}` : count === 1 ? edit : `${edit}*${count}`;
-    const isFull = line.length + word.length > LINE_CHARACTERS;
+    const token = edit === '=' || edit === '-' ? `${edit}${count}` : count === 1 ? edit : `${edit}*${count}`;
+    const isFull = line.length + token.length > LINE_CHARACTERS;
     if (isFull) this.lines += `${EDITS_PREFIX}${line}\r\n`;
-    this.line = isFull || line === '' ? word : `${line} ${word}`;
+    this.line = isFull || line === '' ? token : `${line} ${token}`;
     this.count = 0;
   }
 }
@@ -122,18 +122,18 @@ export class EditWriter {
  */
 export function applyEdits(lines: readonly string[], log: Buffer, stream: Buffer): boolean {
   let [from, to] = [0, 0];
-  for (const word of lines.flatMap((line) => (line === '' ? [] : line.split(' ')))) {
-    if (word[0] === '=' || word[0] === '-') {
-      const count = Number(word.slice(1));
+  for (const token of lines.flatMap((line) => (line === '' ? [] : line.split(' ')))) {
+    if (token[0] === '=' || token[0] === '-') {
+      const count = Number(token.slice(1));
       if (!Number.isSafeInteger(count) || count < 0 || from + count > log.length) return false;
-      if (word[0] === '=') {
+      if (token[0] === '=') {
         if (log.copy(stream, to, from, from + count) !== count) return false;
         to += count;
       }
       from += count;
       continue;
     }
-    const [edit, repetitions = '1'] = word.split('*');
+    const [edit, repetitions = '1'] = token.split('*');
     const bytes = insertedBy(edit, stream.length - to);
     const end = to + (bytes?.length ?? 0) * Number(repetitions);
     if (bytes === null || !Number.isSafeInteger(end) || end <= to || end > stream.length) return false;
@@ -143,11 +143,11 @@ export function applyEdits(lines: readonly string[], log: Buffer, stream: Buffer
   return to === stream.length;
 }
 
-function insertedBy(edit: string, roomBytes: number): Buffer | null {
+function insertedBy(edit: string, freeBytes: number): Buffer | null {
   if (edit[0] === '+') return Buffer.from(edit.slice(1), 'base64');
   if (edit[0] !== '~') return LETTER_COMMANDS[LETTERS.indexOf(edit)] ?? null;
   const textBytes = fillerTextBytes(Number(edit.slice(1)));
-  if (textBytes === null || textBytes > roomBytes) return null;
+  if (textBytes === null || textBytes > freeBytes) return null;
   // This record makes a replica drop its retained messages, which have a gap now. Stock replicas ignore it.
   const text = MESSAGE_BACKLOG_RECORD.padEnd(textBytes, '.');
   return Buffer.from(`${FILLER_HEAD}${textBytes}\r\n${text}\r\n`, 'latin1');

@@ -11,7 +11,7 @@ import {
   type BacklogIndex,
   type Span,
 } from '../../engine/persistence/aof/backlog-index.js';
-import type { LogBacklog, LogSection } from '../../engine/persistence/aof/log-backlog.js';
+import type { AofBacklog, AofSection } from '../../engine/persistence/aof/aof-backlog.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { Knobs } from '../../base/platform/knobs.js';
 import type { BacklogCursor } from '../backlog.js';
@@ -23,9 +23,9 @@ import { EditWriter, NO_EDITS } from './stream-edits.js';
  * The maximum size of the AOF between two marks. A reader buffers such a section until its mark has confirmed it, and a larger one would
  * cost too much memory and time.
  */
-export const LARGEST_SECTION_BYTES = 32 * 1024 * 1024;
+export const MAX_SECTION_BYTES = 32 * 1024 * 1024;
 
-export class StreamRecorder implements LogBacklog {
+export class StreamRecorder implements AofBacklog {
   /** The recorded spans, in the order of their offsets. */
   spans: Span[] = [];
   /** The AOF files have the stream up to this offset. */
@@ -59,11 +59,11 @@ export class StreamRecorder implements LogBacklog {
   setEnabled(isEnabled: boolean): void {
     if (isEnabled === this.isEnabled) return;
     this.isEnabled = isEnabled;
-    this.beginAnew();
+    this.restartIndex();
   }
 
   /** The index in {@link spans} of the span that has the byte after an offset; -1 without one. */
-  placeOf(offset: number): number {
+  spanIndexOf(offset: number): number {
     return this.spans.findLastIndex((span) => span.offset <= offset);
   }
 
@@ -74,12 +74,12 @@ export class StreamRecorder implements LogBacklog {
 
   onOpened(index: BacklogIndex | null): void {
     this.isOpen = true;
-    if (index === null || !this.isEnabled) return this.beginAnew();
+    if (index === null || !this.isEnabled) return this.restartIndex();
     // The history adopts this position next, and then gets its backlog.
     this.replid = index.position.replid;
     this.offset = this.writtenOffset = index.position.offset;
     this.spans = [...index.spans];
-    this.history.noteLoadedForks(this.replid, index.forks);
+    this.history.recordLoadedForks(this.replid, index.forks);
     if (this.isAtEndOfStream) this.openCursor();
   }
 
@@ -91,18 +91,18 @@ export class StreamRecorder implements LogBacklog {
 
   wantsMark(): boolean {
     const { unrecordedBytes } = this;
-    if (unrecordedBytes > LARGEST_SECTION_BYTES) this.beginAnew();
+    if (unrecordedBytes > MAX_SECTION_BYTES) this.restartIndex();
     return unrecordedBytes > this.knobs.diskBacklogMarkBytes;
   }
 
-  annotate(position: StreamPosition, section: LogSection, fileBytes: number, isAdvance: boolean): string {
+  annotate(position: StreamPosition, section: AofSection, fileBytes: number, isAdvance: boolean): string {
     const { bytes, sectionStart, sectionBytes } = section;
     const { cursor } = this;
     const streamBytes = position.offset - this.offset;
-    if (!this.isEnabled) return this.isIndexDue ? this.wholeIndex(position) : '';
-    const isReadable = Math.max(streamBytes, sectionBytes) <= LARGEST_SECTION_BYTES;
+    if (!this.isEnabled) return this.isIndexDue ? this.fullIndex(position) : '';
+    const isReadable = Math.max(streamBytes, sectionBytes) <= MAX_SECTION_BYTES;
     if (!isReadable || !this.isInHistory || streamBytes < 0 || streamBytes > this.unrecordedBytes) {
-      this.beginAnew();
+      this.restartIndex();
       return indexLines([], []);
     }
     const index = this.extendIndex(position, section, fileBytes);
@@ -127,7 +127,7 @@ export class StreamRecorder implements LogBacklog {
 
   onClosed(): void {
     this.isOpen = false;
-    this.beginAnew();
+    this.restartIndex();
   }
 
   /** Whether the stream goes on from the recorded position. */
@@ -140,7 +140,7 @@ export class StreamRecorder implements LogBacklog {
   }
 
   /** Returns the annotations for the changes of the index. */
-  private extendIndex(position: StreamPosition, section: LogSection, fileBytes: number): string {
+  private extendIndex(position: StreamPosition, section: AofSection, fileBytes: number): string {
     const { spans, offset, sequence } = this;
     const last = spans.at(-1);
     let line = '';
@@ -153,20 +153,20 @@ export class StreamRecorder implements LogBacklog {
       spans.push(span);
       line = spanLine(span);
     }
-    return this.isIndexDue || position.replid !== this.replid ? this.wholeIndex(position) : line;
+    return this.isIndexDue || position.replid !== this.replid ? this.fullIndex(position) : line;
   }
 
-  private wholeIndex({ replid }: StreamPosition): string {
+  private fullIndex({ replid }: StreamPosition): string {
     this.isIndexDue = false;
     return indexLines(this.spans, this.history.forksBefore(replid));
   }
 
   private attach(): void {
     if (this.isAtEndOfStream) this.openCursor();
-    else this.beginAnew();
+    else this.restartIndex();
   }
 
-  private beginAnew(): void {
+  private restartIndex(): void {
     this.isIndexDue ||= this.isEnabled || this.spans.length > 0;
     this.spans = [];
     this.replid = this.history.identity.replid;

@@ -2,13 +2,13 @@
  * Delayed replies: the master of a durable group sends a reply only when enough members have the stream up to the offset at which the reply
  * was made. That includes reads, because they may have seen an unacknowledged write.
  *
- * A partitioned master does not know that it was replaced, so reads also need a lease (lease.ts). When the lease has expired, the master
+ * A partitioned master does not know that it was replaced, so reads also need a lease (read-lease.ts). When the lease has expired, the master
  * requests new acknowledgements, and the replies wait for them. Under traffic it renews the lease in advance.
  *
  * With `appendfsync always` on the master and on a member, that member's acknowledgement counts only up to its fsynced AOF offset, and a
  * read waits only for the writes of its keys (unconfirmed-keys.ts).
  */
-import { SHORT_ABSENCE_MS } from '../../failover/durable/times.js';
+import { SHORT_ABSENCE_MS } from '../../failover/durable/timeouts.js';
 import type { Timer } from '../../base/platform/platform.js';
 import type { Request } from '../../base/resp/request.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
@@ -24,10 +24,10 @@ import {
   tooFewMembersGate,
   type GatedGroup,
 } from './acknowledgement-gate.js';
-import { disconnectDataClients } from './former-clients.js';
-import { Lease } from './lease.js';
+import { disconnectDataClients } from './former-master-clients.js';
+import { ReadLease } from './read-lease.js';
 import { MemberOffsets, type MeasuredGroup } from './member-offsets.js';
-import { LATE_REPLY_MS, REQUEST_INTERVAL_MS } from './times.js';
+import { LATE_REPLY_MS, REQUEST_INTERVAL_MS } from './master-timings.js';
 import { UnconfirmedKeys } from './unconfirmed-keys.js';
 
 /** The state of the group that the acknowledgement of writes depends on. */
@@ -59,7 +59,7 @@ const NO_GROUP: AcknowledgingGroup = {
   isBlockedByDisk: false,
   expectsReplicas: false,
   isIsolated: false,
-  asksToBeReplaced: false,
+  requestsReplacement: false,
   disconnectsClients: false,
   servesAlone: false,
   record: null,
@@ -79,7 +79,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   isStillMaster = false;
 
   private readonly members = new MemberOffsets();
-  private readonly lease: Lease;
+  private readonly lease: ReadLease;
   private readonly tooFewMembers = tooFewMembersGate(this.members, () => this.group);
   private readonly notLeading = notLeadingGate(() => this.group);
   private readonly blockedByDisk = notLeadingGate(() => this.group, BLOCKED_BY_DISK);
@@ -114,7 +114,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   ) {
     // The first replies are made before the first update.
     const { config, heldReplies } = server;
-    this.lease = new Lease(config.values['durable-lease']);
+    this.lease = new ReadLease(config.values['durable-lease']);
     config.follow(['min-replicas-to-acknowledge'], (values) => {
       heldReplies.sparesPlainReplies = values['min-replicas-to-acknowledge'] > 0;
     });
@@ -145,7 +145,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   }
 
   /** The first bytes of this turn were appended to the stream. */
-  noteAppended(): void {
+  onAppended(): void {
     if (!this.isActive) return;
     const { server } = this;
     // Both times are those at which the current event began, so the appended bytes are not older.
@@ -157,8 +157,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
    * Called when a reply that depends on the dataset waits, or is sent under the lease. Starts the timeout, and renews the lease if it is
    * due.
    */
-  noteNeed(): void {
-    this.timer ??= this.server.platform.timers.after(this.timeoutMs, () => this.dropLate());
+  onConfirmationNeeded(): void {
+    this.timer ??= this.server.platform.timers.after(this.timeoutMs, () => this.dropTimedOutReplies());
     if (this.leaseAgeMs >= this.lease.renewalMs) this.requestConfirmation();
   }
 
@@ -188,7 +188,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       server.heldReplies.sparesPlainReplies = group.isEnabled;
       return;
     }
-    if (!this.isActive) this.sparePendingReplies();
+    if (!this.isActive) this.exemptPendingReplies();
     this.isActive = true;
     server.heldReplies.sparesPlainReplies = true;
     const { clock } = server.platform;
@@ -198,7 +198,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
     this.requiredOffset = stream.lastWriteOffset;
     if (stream.offset !== this.knownOffset) {
       this.knownOffset = stream.offset;
-      lease.noteAppended(stream.offset, this.appendedMonotonicMs, this.appendedWallMs);
+      lease.onAppended(stream.offset, this.appendedMonotonicMs, this.appendedWallMs);
     }
     members.measure(group, this.replicas.list, this.countsDisks);
     if (group.isLeading) {
@@ -214,7 +214,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
         this.quorumOffset = quorumOffset;
         this.replicas.chooseSpares(quorumOffset, this.countsDisks);
       }
-      lease.noteReached(this.reachedOffset, this.nowMs);
+      lease.onAcknowledged(this.reachedOffset, this.nowMs);
     } else {
       lease.end();
       this.requestedMs = -Infinity;
@@ -260,7 +260,7 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   }
 
   /** Replies from before the start of durable mode do not wait. One of them is the reply to CONFIG SET. */
-  private sparePendingReplies(): void {
+  private exemptPendingReplies(): void {
     for (const client of this.server.clients.all()) client.plainReplyBytes = client.reply.pendingBytes;
   }
 
@@ -296,20 +296,20 @@ export class AcknowledgedStream implements ReplicaConfirmation {
   }
 
   /** Drops the replies that have waited longer than `min-replicas-acknowledge-timeout`. */
-  private dropLate(): void {
+  private dropTimedOutReplies(): void {
     this.timer = null;
     const { platform, heldReplies } = this.server;
     this.server.beginTurn();
     const nowMs = platform.clock.monotonicMs();
-    this.noteTransfer(nowMs);
+    this.recordTransferProgress(nowMs);
     if (this.waitingSinceMs <= nowMs - this.timeoutMs) heldReplies.drop(UNCONFIRMED, nowMs - this.timeoutMs);
     if (heldReplies.isEmpty) return;
     const remainingMs = this.waitingSinceMs + this.timeoutMs - nowMs;
-    this.timer = platform.timers.after(Math.max(1, remainingMs), () => this.dropLate());
+    this.timer = platform.timers.after(Math.max(1, remainingMs), () => this.dropTimedOutReplies());
   }
 
   /** The transfer of one large write may take longer than the timeout, so it counts as progress. */
-  private noteTransfer(nowMs: number): void {
+  private recordTransferProgress(nowMs: number): void {
     for (const { memberId, ackOffset, receivedOffset } of this.replicas.list) {
       const isAwaited = memberId !== null && ackOffset <= this.reachedOffset;
       if (!isAwaited || receivedOffset <= Math.max(this.receivedOffset, this.reachedOffset)) continue;
@@ -324,8 +324,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
    */
   private get waitingSinceMs(): number {
     const { heldReplies, stalls } = this.server;
-    if (!stalls.excusesSlowCommands) return heldReplies.oldestMs;
-    const sinceMs = Math.max(heldReplies.oldestMs, heldReplies.awaitsLog ? -Infinity : this.progressedAtMs);
+    if (!stalls.toleratesSlowCommands) return heldReplies.oldestMs;
+    const sinceMs = Math.max(heldReplies.oldestMs, heldReplies.awaitsAof ? -Infinity : this.progressedAtMs);
     return Math.max(sinceMs, this.group.excusedUntilMs?.(sinceMs) ?? -Infinity);
   }
 
@@ -339,8 +339,8 @@ export class AcknowledgedStream implements ReplicaConfirmation {
       const mayArrive =
         (members.hasEnoughMembers || group.expectsReplicas) &&
         this.nowMs - this.leadingSinceMs < SHORT_ABSENCE_MS;
-      const isMending = group.awaitsWitness && !group.isIsolated;
-      if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive && !isMending)
+      const isAwaitingWitness = group.awaitsWitness && !group.isIsolated;
+      if ((!members.canConfirmWrites || group.isIsolated) && !mayArrive && !isAwaitingWitness)
         gate = this.tooFewMembers;
     } else if (!group.isCampaigningMaster) {
       gate = this.notLeading;

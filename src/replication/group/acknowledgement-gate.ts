@@ -8,7 +8,7 @@
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
-import { tellsOfData } from '../../engine/server/clients/plain-replies.js';
+import { revealsData } from '../../engine/server/clients/plain-replies.js';
 import { NOREPLICAS, writesKeys } from '../role-gates.js';
 import type { MemberOffsets } from './member-offsets.js';
 
@@ -24,7 +24,7 @@ export interface GatedGroup {
   /** The master cannot reach enough members to acknowledge anything. */
   readonly isIsolated: boolean;
   /** The master is isolated, and the other members are enough to go on without it. */
-  readonly asksToBeReplaced: boolean;
+  readonly requestsReplacement: boolean;
   /** The master may have been replaced, and its clients learn that only on a new connection. */
   readonly disconnectsClients: boolean;
 }
@@ -37,12 +37,13 @@ export function tooFewMembersGate(members: MemberOffsets, group: () => GatedGrou
   return {
     rank: GateRank.NotEnoughReplicas,
     refusal: (client, command, request) => {
-      const { isIsolated, asksToBeReplaced } = group();
-      if (command.name === 'ping') return asksToBeReplaced && isSentinel(client) ? NOREPLICAS_TO_READ : null;
+      const { isIsolated, requestsReplacement } = group();
+      if (command.name === 'ping')
+        return requestsReplacement && isSentinel(client) ? NOREPLICAS_TO_READ : null;
       if ((isIsolated || !members.canConfirmWrites) && writesKeys(client, command)) {
         return refuse(group(), client, command, NOREPLICAS);
       }
-      if ((!isIsolated && members.canConfirmReads) || !tellsOfData(client, command, request)) return null;
+      if ((!isIsolated && members.canConfirmReads) || !revealsData(client, command, request)) return null;
       return refuse(group(), client, command, NOREPLICAS_TO_READ);
     },
   };
@@ -57,7 +58,7 @@ export function notLeadingGate(group: () => GatedGroup, text = NOTLEADING): Gate
     rank: GateRank.NotLeading,
     refusal: (client, command, request) => {
       if (command.name === 'ping') return text;
-      if (command.isAdmin || !tellsOfData(client, command, request)) return null;
+      if (command.isAdmin || !revealsData(client, command, request)) return null;
       return refuse(group(), client, command, text);
     },
   };

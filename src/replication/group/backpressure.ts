@@ -12,7 +12,7 @@ import type { Replicas } from '../master/replicas.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { AcknowledgedStream } from './acknowledged-stream.js';
 import { MemberOffsets } from './member-offsets.js';
-import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './times.js';
+import { SLOW_WRITE_SAMPLE_MS, SLOW_WRITE_WINDOW_MS } from './master-timings.js';
 
 /** A voter outside the write quorum may lag behind it by this many of the largest writes, because one write can exceed any limit. */
 const EXEMPT_WRITES = 2;
@@ -31,7 +31,7 @@ export class Backpressure {
   private sampledMs = 0;
   private knownOffset = 0;
   /** The most bytes that one turn has appended since the replicas last had no pending output. */
-  private largestAppendBytes = 0;
+  private maxAppendBytes = 0;
 
   constructor(
     private readonly server: Server,
@@ -41,7 +41,7 @@ export class Backpressure {
   ) {
     server.clients.exemptOutputBytes = (client) => this.exemptBytesOf(client);
     server.cronTasks.push(() => {
-      if (replicas.list.every(({ pendingBytes }) => pendingBytes === 0)) this.largestAppendBytes = 0;
+      if (replicas.list.every(({ pendingBytes }) => pendingBytes === 0)) this.maxAppendBytes = 0;
     });
   }
 
@@ -53,7 +53,7 @@ export class Backpressure {
     if (offset === this.knownOffset && !server.runQueue.isThrottled) return;
     const slowWriteMs = server.dispatcher.timing.slowWriteMs;
     const isMaster = server.role === 'master' && server.heldReplies.sparesPlainReplies;
-    if (isMaster) this.largestAppendBytes = Math.max(this.largestAppendBytes, offset - this.knownOffset);
+    if (isMaster) this.maxAppendBytes = Math.max(this.maxAppendBytes, offset - this.knownOffset);
     this.knownOffset = offset;
     if (slowWriteMs - this.sampledMs >= SLOW_WRITE_SAMPLE_MS) {
       this.sampledMs = slowWriteMs;
@@ -89,6 +89,6 @@ export class Backpressure {
   private exemptBytesOf(client: Client): number {
     const isVoter = (this.replicas.of(client)?.options.memberId ?? null) !== null;
     if (!isVoter || !this.acknowledged.group.isLeading) return 0;
-    return Math.max(0, this.stream.offset - this.quorumOffset) + EXEMPT_WRITES * this.largestAppendBytes;
+    return Math.max(0, this.stream.offset - this.quorumOffset) + EXEMPT_WRITES * this.maxAppendBytes;
   }
 }

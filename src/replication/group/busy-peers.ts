@@ -3,7 +3,7 @@
  * server has read nothing. That only delays suspicion. It extends no lease and acknowledges nothing, so safety does not depend on it.
  */
 import type { Server } from '../../engine/server/server.js';
-import { BUSY_REPORT_MEMORY_MS } from './times.js';
+import { BUSY_REPORT_MEMORY_MS } from './master-timings.js';
 
 export class BusyPeers {
   /** When each peer was last reported busy, by member name or node id. All times here are on the steady clock. */
@@ -14,7 +14,7 @@ export class BusyPeers {
     private readonly onReport: () => void,
   ) {}
 
-  noteReport(peers: readonly string[], ageMs: number): void {
+  recordReport(peers: readonly string[], ageMs: number): void {
     const { reportedAtMs } = this;
     const nowMs = this.server.steadyClock.nowMs();
     for (const [peer, atMs] of reportedAtMs)
@@ -29,7 +29,7 @@ export class BusyPeers {
    */
   excusedUntilMs(peer: string | undefined, silentSinceMs: number): number {
     const { stalls, steadyClock } = this.server;
-    if (!stalls.excusesSlowCommands) return -Infinity;
+    if (!stalls.toleratesSlowCommands) return -Infinity;
     const reportedAtMs = this.reportedAtMs.get(peer ?? '') ?? -Infinity;
     const { durationMs, endMs } = stalls.lastSlow;
     const shiftedMs = Math.max(silentSinceMs, reportedAtMs) + Math.ceil(durationMs);

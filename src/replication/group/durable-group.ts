@@ -16,40 +16,49 @@
  * turn skip it in a settled group. The getters read the machine's state, for acknowledged-stream.ts, which holds the replies, for INFO and
  * for the cluster. Without durable mode every master leads, and nothing is limited.
  */
-import { LONGEST_LEASE_MS } from '../../base/config/directives/replication.js';
+import { MAX_LEASE_MS } from '../../base/config/directives/replication.js';
 import { hasAddress } from '../../failover/durable/addresses.js';
-import type { GroupAnswer } from '../../failover/durable/answer.js';
-import type { FollowingRefusal } from '../../failover/durable/following.js';
+import type { VoterStatus } from '../../failover/durable/voter-status.js';
+import type { FollowingRefusal } from '../../failover/durable/follow-rules.js';
 import type { GroupMachine } from '../../failover/durable/group-machine.js';
 import {
   witnessesIn,
   hasMember,
-  lacksSetting,
+  isBelowConfiguredQuorum,
   membershipsOf,
   type GroupRecord,
   type MemberAddress,
 } from '../../failover/durable/group-record.js';
-import { compareHistories, storedTerm, type HistoryPosition } from '../../failover/durable/history.js';
-import type { Requirement } from '../../failover/durable/quorum.js';
-import type { CampaignCause, LoadedDataset, LogFacts, ServerFacts } from '../../failover/durable/steps.js';
-import { isVoter } from '../../failover/durable/succession.js';
+import {
+  compareHistories,
+  storedTerm,
+  type HistoryPosition,
+} from '../../failover/durable/history-position.js';
+import type { QuorumRequirement } from '../../failover/durable/quorum.js';
+import type {
+  CampaignCause,
+  LoadedDataset,
+  LogFacts,
+  ServerFacts,
+} from '../../failover/durable/machine-types.js';
+import { isVoter } from '../../failover/durable/election-rule.js';
 import type { MemberId, Term } from '../../failover/durable/term.js';
-import { SILENCE_MS } from '../../failover/durable/times.js';
+import { REPLICA_SILENCE_MS } from '../../failover/durable/timeouts.js';
 import type { VoteRequest } from '../../failover/durable/voter.js';
-import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait.js';
+import { waitFor, waitWithoutMaster, type Wait } from '../../failover/durable/wait-reason.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { AcknowledgingMember } from '../replica/acknowledger.js';
 import type { AcknowledgingGroup } from './acknowledged-stream.js';
 import { BusyPeers } from './busy-peers.js';
-import { CopyFiles } from './copy-files.js';
+import { AofDurability } from './aof-durability.js';
 import { GroupDriver, type GroupEffects } from './group-driver.js';
 import { GroupFileError, NO_FILE, type FoundFile } from './group-file.js';
 import { MasterSilence } from './master-silence.js';
-import type { OldReleases } from './old-releases.js';
+import type { IncompatiblePeers } from './incompatible-peers.js';
 import { RecentAddresses } from './recent-addresses.js';
 import { readFacts, type FactSources } from './server-facts.js';
-import { StopClaim } from './stop-claim.js';
+import { ShutdownClaim } from './shutdown-claim.js';
 
 export interface DurableGroupContext extends GroupEffects, FactSources {
   /** The replies of this master wait for acknowledgements from now on, also those of this turn. */
@@ -70,7 +79,7 @@ const SETTINGS = [
 
 /** The priority of every cluster node. Nodes ignore `replica-priority`, and all have its default. */
 const NODE_PRIORITY = 100;
-const NO_REQUIREMENTS: readonly Requirement[] = [];
+const NO_REQUIREMENTS: readonly QuorumRequirement[] = [];
 
 export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   /** Whether this server has lost its master. A cluster node sets this to its failure detector. */
@@ -87,32 +96,32 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   readonly stepListeners: (() => void)[] = [];
   private readonly driver: GroupDriver;
   readonly machine: GroupMachine;
-  readonly shutdown: StopClaim;
+  readonly shutdown: ShutdownClaim;
   readonly silence: MasterSilence;
   readonly busyPeers: BusyPeers;
-  private readonly files: CopyFiles;
+  private readonly aofDurability: AofDurability;
   private readonly waiting = new RecentAddresses();
-  private lastKeeps: LogFacts['keeps'] = 'nothing';
+  private lastDurability: LogFacts['durability'] = 'nothing';
   private readonly createdAtMs: number;
-  private boundUntilMs = 0;
+  private leaseGrantedUntilMs = 0;
   private haveSessionsChanged = false;
   private isReportingProgress = false;
-  private lookedAtOffset = -1;
+  private reevaluatedAtOffset = -1;
 
   constructor(private readonly context: DurableGroupContext) {
-    this.busyPeers = new BusyPeers(context.server, () => this.look());
+    this.busyPeers = new BusyPeers(context.server, () => this.reevaluate());
     this.silence = new MasterSilence(context, this.busyPeers, () => this.masterName);
-    this.silence.listeners.push(() => this.look());
+    this.silence.listeners.push(() => this.reevaluate());
     this.driver = new GroupDriver(
       context,
       () => this.facts,
-      () => this.noteStep(),
+      () => this.onStep(),
     );
-    this.files = new CopyFiles(context.server, context.aof);
+    this.aofDurability = new AofDurability(context.server, context.aof);
     this.machine = this.driver.machine;
-    this.shutdown = new StopClaim(context.server, this.machine.member, () => this.look());
+    this.shutdown = new ShutdownClaim(context.server, this.machine.member, () => this.reevaluate());
     this.createdAtMs = this.nowMs;
-    context.server.logStall.listeners.push(() => this.look());
+    context.server.fsyncStall.listeners.push(() => this.reevaluate());
     context.server.config.follow(SETTINGS, () => this.onSettingChanged());
   }
 
@@ -144,15 +153,15 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.isForced;
   }
 
-  get handicap(): number {
+  get electionPenalty(): number {
     return this.context.server.config.values['durable-handicap'];
   }
 
-  get wasOrdered(): boolean {
-    return this.machine.wasOrdered;
+  get wasPromotedOnRequest(): boolean {
+    return this.machine.wasPromotedOnRequest;
   }
 
-  get requirements(): readonly Requirement[] {
+  get requirements(): readonly QuorumRequirement[] {
     return this.machine.leader?.requirements ?? NO_REQUIREMENTS;
   }
 
@@ -164,7 +173,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     if (!this.isEnabled) return Infinity;
     const { member, leader } = this.machine;
     const isWithholding =
-      leader !== null && (!leader.isEstablished || lacksSetting(leader.record, this.acknowledgements));
+      leader !== null &&
+      (!leader.isEstablished || isBelowConfiguredQuorum(leader.record, this.acknowledgements));
     return isWithholding ? 0 : member.limitOffset(this.context.aof);
   }
 
@@ -194,15 +204,15 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** A write of the AOF or of the group file hangs, or the group file cannot be written. */
   get hasDiskProblem(): boolean {
-    return this.context.server.logStall.isStalled || this.machine.member.saves.isFailing;
+    return this.context.server.fsyncStall.isStalled || this.machine.member.saves.isFailing;
   }
 
   get isDiskSlow(): boolean {
-    return this.machine.member.saves.pace.slowSaveMs !== undefined;
+    return this.machine.member.saves.diskLatency.slowSaveMs !== undefined;
   }
 
   get isFsyncOverdue(): boolean {
-    return this.context.server.logStall.isOverdue;
+    return this.context.server.fsyncStall.isOverdue;
   }
 
   /**
@@ -210,7 +220,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
    * on without the file while it has enough members.
    */
   get isBlockedByDisk(): boolean {
-    if (this.context.server.logStall.isStalled) return true;
+    if (this.context.server.fsyncStall.isStalled) return true;
     const { member, leader } = this.machine;
     return (
       member.saves.isFailing &&
@@ -225,7 +235,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.machine.leader?.isIsolated === true;
   }
 
-  get asksToBeReplaced(): boolean {
+  get requestsReplacement(): boolean {
     return this.isIsolated && this.machine.leader?.isReplaceable === true;
   }
 
@@ -248,13 +258,13 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** What this server is waiting for; null while it acknowledges writes, or receives the stream or a snapshot of a master. */
   get wait(): Wait | null {
-    const { leader, lacking } = this.machine;
+    const { leader, missingVoters } = this.machine;
     const { record, facts } = this;
     if (leader !== null) return this.isBlockedByDisk ? waitFor('disk') : leader.wait(this.nowMs, facts);
     if (!this.hasStarted || ((facts.isLinkUp || facts.isSynchronising) && !facts.hasLostMaster)) return null;
     return waitWithoutMaster({
       record,
-      lacking,
+      missingVoters,
       lacksMasters: facts.hasLostMaster && this.lacksMasters(),
       hasBadDisk: this.hasDiskProblem || this.isDiskSlow,
       mayCampaign: this.configuredPriority !== 0 || (facts.isClusterNode && !facts.electsInShard),
@@ -262,7 +272,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /** The unresponsive members that may be the only ones with an acknowledged write, if that is why the last election failed. */
-  get awaitedCopies(): readonly MemberAddress[] {
+  get awaitedServers(): readonly MemberAddress[] {
     const { refusal } = this.machine;
     return refusal?.kind === 'missing-copies' ? refusal.missing : [];
   }
@@ -317,7 +327,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /** This server leads, or is a member whose acknowledgements count at its master, as far as it knows. */
-  get counts(): boolean {
+  get isInSync(): boolean {
     const { leader, follower, member } = this.machine;
     if (leader !== null) return leader.isEstablished;
     // In a switchover the successor introduced itself before it led, so its position does not apply.
@@ -328,7 +338,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** This server may lack writes that it has acknowledged. */
   get isRecovering(): boolean {
-    return !this.machine.member.isWhole;
+    return !this.machine.member.isIntact;
   }
 
   /** This process has discarded its dataset, and the replacement is not complete. */
@@ -357,14 +367,14 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /** This server leads, is not isolated, and has connected members to switch over to. */
-  get canHandOver(): boolean {
+  get canSwitchOver(): boolean {
     return this.machine.leader !== null && this.connectedMembers > 0 && !this.isIsolated;
   }
 
   /** The number of connected replicas that the record names, without those whose connections are silent. */
   get connectedMembers(): number {
     const { server, sessions } = this.context;
-    const heardSinceMs = server.steadyClock.nowMs() - SILENCE_MS;
+    const heardSinceMs = server.steadyClock.nowMs() - REPLICA_SILENCE_MS;
     const memberships = this.record === null ? [] : membershipsOf(this.record);
     const isHeard = (replica: ReplicaSession): boolean =>
       Math.max(replica.lastHeardMs, this.silence.excusedUntilMs(replica)) > heardSinceMs;
@@ -379,11 +389,11 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   /** The number of replicas that are not in durable mode, for example stock Redis. Their acknowledgements do not count. */
-  get replicasWithoutMode(): number {
+  get nonDurableReplicas(): number {
     return this.context.sessions().filter(({ options }) => options.introduction === null).length;
   }
 
-  get oldReleases(): OldReleases {
+  get oldReleases(): IncompatiblePeers {
     return this.driver.oldReleases;
   }
 
@@ -414,8 +424,8 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     return this.context.link()?.isUp === true ? 'following' : 'apart';
   }
 
-  get answer(): GroupAnswer {
-    return this.machine.answer({ nowMs: this.nowMs, facts: this.facts });
+  get status(): VoterStatus {
+    return this.machine.status({ nowMs: this.nowMs, facts: this.facts });
   }
 
   /**
@@ -426,7 +436,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
     this.hasStarted = true;
     const found = this.readFile();
     // The former process may have granted a read lease of the maximum length.
-    if (found.saved !== null) this.boundUntilMs = this.createdAtMs + LONGEST_LEASE_MS;
+    if (found.saved !== null) this.leaseGrantedUntilMs = this.createdAtMs + MAX_LEASE_MS;
     this.driver.send({ kind: 'started', dataset, ...found });
     const { record } = this;
     if (record !== null && dataset !== null && this.history.term.number > 0 && this.machine.leader === null)
@@ -462,7 +472,7 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   requestVote(
     { term, leading, port }: VoteRequest,
     peerHost: string,
-    done: (answer: GroupAnswer | null) => void,
+    done: (status: VoterStatus | null) => void,
   ): void {
     if (leading !== null) this.driver.send({ kind: 'leader-announced', record: leading, peerHost });
     if (port !== null && peerHost !== '')
@@ -496,12 +506,12 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   onRecord(record: GroupRecord): void {
-    if (this.isEnabled) this.driver.noteRecord(record);
+    if (this.isEnabled) this.driver.onRecordInStream(record);
     this.driver.send({ kind: 'record-received', record });
   }
 
   onMasterRefused(): void {
-    this.look();
+    this.reevaluate();
   }
 
   onHandshake(): void {
@@ -512,18 +522,18 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
    * Returns the reason against following the master, or null.
    * @param master null if it is not in durable mode
    */
-  onMasterIntroduced(master: GroupAnswer | null): FollowingRefusal | null {
+  onMasterIntroduced(master: VoterStatus | null): FollowingRefusal | null {
     this.driver.send({ kind: 'master-introduced', master });
     return this.machine.follower.refusal;
   }
 
-  onSuccessorIntroduced(successor: GroupAnswer): void {
+  onSuccessorIntroduced(successor: VoterStatus): void {
     this.driver.send({ kind: 'successor-introduced', successor });
   }
 
   /** @param address as INFO would list the replica */
-  onReplicaIntroduced(replica: GroupAnswer, address: MemberAddress): void {
-    if (!this.isLeading && this.isMaster) this.waiting.note(address, this.nowMs);
+  onReplicaIntroduced(replica: VoterStatus, address: MemberAddress): void {
+    if (!this.isLeading && this.isMaster) this.waiting.record(address, this.nowMs);
     this.driver.send({ kind: 'replica-introduced', replica });
   }
 
@@ -547,20 +557,20 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
 
   /** This replica sends an acknowledgement, which renews the lease of its master. */
   onAcknowledge(): void {
-    const leaseMs = Math.min(this.machine.follower.master?.leaseMs ?? LONGEST_LEASE_MS, LONGEST_LEASE_MS);
-    this.boundUntilMs = Math.max(this.boundUntilMs, this.nowMs + leaseMs);
+    const leaseMs = Math.min(this.machine.follower.master?.leaseMs ?? MAX_LEASE_MS, MAX_LEASE_MS);
+    this.leaseGrantedUntilMs = Math.max(this.leaseGrantedUntilMs, this.nowMs + leaseMs);
   }
 
   /** Called at the end of each turn of a replica. */
   onApplied(offset: number): void {
     // A state machine step can cause another turn, so a replica that stays recovering must not take a step in each turn.
-    if (offset < this.machine.follower.wholeAtOffset || offset === this.lookedAtOffset) return;
-    this.lookWithinTurn();
-    this.lookedAtOffset = offset;
+    if (offset < this.machine.follower.intactAtOffset || offset === this.reevaluatedAtOffset) return;
+    this.reevaluateWithinTurn();
+    this.reevaluatedAtOffset = offset;
   }
 
   /** A replica has connected or disconnected. {@link onProgress} follows in this turn. */
-  noteSessions(): void {
+  onSessionsChanged(): void {
     this.haveSessionsChanged = true;
   }
 
@@ -568,36 +578,36 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   onProgress(): void {
     if (!this.isEnabled || !this.hasStarted) return;
     const { leader, member } = this.machine;
-    const { keeps } = this.files;
-    const hasLogNews = keeps !== this.lastKeeps || member.claims.awaitsLog;
-    if (!hasLogNews && (leader === null || (!leader.awaitsAcknowledgement && !this.haveSessionsChanged)))
+    const { durability } = this.aofDurability;
+    const hasLogChanged = durability !== this.lastDurability || member.claims.awaitsLog;
+    if (!hasLogChanged && (leader === null || (!leader.awaitsAcknowledgement && !this.haveSessionsChanged)))
       return;
     this.haveSessionsChanged = false;
-    this.lastKeeps = keeps;
-    this.lookWithinTurn();
+    this.lastDurability = durability;
+    this.reevaluateWithinTurn();
   }
 
   everySecond(): void {
-    this.look();
+    this.reevaluate();
     // A stale host name may have led to another replica. Only a member is redirected from there, and no server becomes a member there.
     if (this.isEnabled && this.machine.follower.master?.isMaster === false && !this.isVoter)
       this.context.link()?.checkName();
   }
 
-  private look(): void {
+  private reevaluate(): void {
     // A write of the group file may still hang after durable mode was switched off, and only a step notices that.
     if (this.hasStarted && (this.isEnabled || this.shutdown.isWaiting)) this.driver.send({ kind: 'look' });
   }
 
   /** As {@link reevaluate}, but schedules no further turn, because the held replies are checked next in this one. */
-  private lookWithinTurn(): void {
+  private reevaluateWithinTurn(): void {
     this.isReportingProgress = true;
-    this.look();
+    this.reevaluate();
     this.isReportingProgress = false;
   }
 
-  private noteStep(): void {
-    this.lookedAtOffset = -1;
+  private onStep(): void {
+    this.reevaluatedAtOffset = -1;
     if (!this.isReportingProgress && this.isEnabled) this.context.onChange();
     for (const listener of this.stepListeners) listener();
     this.shutdown.check();
@@ -627,10 +637,10 @@ export class DurableGroup implements AcknowledgingGroup, AcknowledgingMember {
   }
 
   private get facts(): ServerFacts {
-    const boundForMs = Math.max(0, this.boundUntilMs - this.nowMs);
+    const boundForMs = Math.max(0, this.leaseGrantedUntilMs - this.nowMs);
     return readFacts(this.context, this.silence, {
       boundForMs,
-      log: this.files.facts,
+      log: this.aofDurability.facts,
       stop: this.shutdown.stage,
       machineSilentInMs: this.silence.machineSilentAtMs - this.context.server.steadyClock.nowMs(),
       hasLostMaster: this.hasLostMaster(),

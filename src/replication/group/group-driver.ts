@@ -2,12 +2,17 @@
  * Runs the state machine of this server's durable group (src/failover/durable/group-machine.ts): gives it events, writes
  * its state to disk, performs its actions and keeps its timer. No decision is made here.
  */
-import type { GroupAnswer } from '../../failover/durable/answer.js';
+import type { VoterStatus } from '../../failover/durable/voter-status.js';
 import { GroupMachine } from '../../failover/durable/group-machine.js';
 import { formatRecord, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
-import { storedTerm } from '../../failover/durable/history.js';
+import { storedTerm } from '../../failover/durable/history-position.js';
 import { policiesOf } from '../../failover/durable/policies/index.js';
-import type { CampaignCause, GroupAction, GroupEvent, ServerFacts } from '../../failover/durable/steps.js';
+import type {
+  CampaignCause,
+  GroupAction,
+  GroupEvent,
+  ServerFacts,
+} from '../../failover/durable/machine-types.js';
 import type { Term } from '../../failover/durable/term.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
 import type { Timer } from '../../base/platform/platform.js';
@@ -15,10 +20,10 @@ import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import type { MasterLink } from '../replica/master-link.js';
 import type { ReplicaSession } from '../master/replica-session.js';
-import { announceChange } from '../hand-over/announcement.js';
+import { announceChange } from '../switchover/sentinel-announcements.js';
 import { GroupFile } from './group-file.js';
 import { MemberLinks } from './member-links.js';
-import { OldReleases } from './old-releases.js';
+import { IncompatiblePeers } from './incompatible-peers.js';
 
 /** The components of replication that the state machine's actions use. */
 export interface GroupEffects {
@@ -38,10 +43,10 @@ export interface GroupEffects {
 export class GroupDriver {
   readonly machine: GroupMachine;
   readonly file: GroupFile;
-  readonly oldReleases: OldReleases;
+  readonly oldReleases: IncompatiblePeers;
   private readonly links: MemberLinks;
   private readonly campaigns = new Map<number, (refusal: string | null) => void>();
-  private readonly votes = new Map<number, (answer: GroupAnswer | null) => void>();
+  private readonly votes = new Map<number, (status: VoterStatus | null) => void>();
   private lastRequest = 0;
   /** Counts the changes of role, because an action after this turn is void if the role has changed. */
   private roleChanges = 0;
@@ -59,7 +64,7 @@ export class GroupDriver {
     const { disk, random } = server.platform;
     this.machine = new GroupMachine(random, policiesOf);
     this.file = new GroupFile(disk, disk.absolutePath(server.config.values['durable-group-file']));
-    this.oldReleases = new OldReleases(server);
+    this.oldReleases = new IncompatiblePeers(server);
     this.links = new MemberLinks(server, effects.aof);
   }
 
@@ -80,13 +85,13 @@ export class GroupDriver {
     this.send({ kind: 'campaign', request: this.lastRequest, cause });
   }
 
-  requestVote(term: Term, done: (answer: GroupAnswer | null) => void): void {
+  requestVote(term: Term, done: (status: VoterStatus | null) => void): void {
     this.votes.set(++this.lastRequest, done);
     this.send({ kind: 'vote-requested', request: this.lastRequest, term });
   }
 
   /** A membership record is in the stream. The AOF must show its term and position before anything after it is acknowledged. */
-  noteRecord(record: GroupRecord): void {
+  onRecordInStream(record: GroupRecord): void {
     this.effects.history.term = storedTerm(record);
     this.effects.aof.requestMark();
   }
@@ -103,7 +108,7 @@ export class GroupDriver {
     switch (action.do) {
       case 'ask': {
         const { poll, address, term, leading } = action;
-        return this.links.ask(address, term, leading, (result, peerHost) => {
+        return this.links.poll(address, term, leading, (result, peerHost) => {
           const isRefused = typeof result !== 'string' && this.oldReleases.check(address, result) !== null;
           this.sendInNewTurn({
             kind: 'answered',
@@ -115,13 +120,13 @@ export class GroupDriver {
         });
       }
       case 'hang-up':
-        return this.links.hangUp();
+        return this.links.endPoll();
       case 'vote':
-        return reply(this.votes, action.request, action.answer);
+        return reply(this.votes, action.request, action.status);
       case 'campaign-ended':
         return reply(this.campaigns, action.request, action.refusal);
       case 'append':
-        this.noteRecord(action.record);
+        this.onRecordInStream(action.record);
         return this.send({ kind: 'appended', offset: effects.appendRecord(formatRecord(action.record)) });
       case 'count': {
         const session = this.sessionOf(action.link);

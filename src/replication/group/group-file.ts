@@ -5,12 +5,12 @@
 import { modeForReplacing } from '../../base/platform/file-modes.js';
 import { dirname } from 'node:path';
 import { formatState, parseState, type PersistentState } from '../../failover/durable/persistent-state.js';
-import type { Start } from '../../failover/durable/steps.js';
+import type { StartupState } from '../../failover/durable/machine-types.js';
 import { textOfReplacedFile } from '../../base/platform/in-place-replacement.js';
 import type { Disk } from '../../base/platform/platform.js';
 import { systemErrorText } from '../../base/platform/system-errors.js';
 
-export type FoundFile = Pick<Start, 'saved' | 'isFileCopied'>;
+export type FoundFile = Pick<StartupState, 'saved' | 'isFileCopied'>;
 
 export const NO_FILE: FoundFile = { saved: null, isFileCopied: false };
 

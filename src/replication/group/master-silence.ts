@@ -2,7 +2,7 @@
  * Determines whether and how this replica has lost its master. Its `vedette serve` member reports a silent machine long before the timeout.
  */
 import { formatAddress } from '../../client/address.js';
-import { MISSED_HEARTBEAT_MS, SKEW_MS } from '../../failover/durable/times.js';
+import { MISSED_HEARTBEAT_MS, SKEW_MS } from '../../failover/durable/timeouts.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { BusyPeers } from './busy-peers.js';
 import type { FactSources } from './server-facts.js';
@@ -71,7 +71,7 @@ export class MasterSilence {
   }
 
   /** @param address that of the server whose machine is silent; empty if there is none */
-  noteReport(address: string): void {
+  recordReport(address: string): void {
     this.reportedAddress = address;
     this.reportedAtMs = this.nowMs;
     for (const listener of this.listeners) listener();

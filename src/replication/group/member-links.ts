@@ -1,12 +1,12 @@
 /** The connections on which this server sends REPLCONF PREPARE to other members of its durable group. */
 import type { CommandLink } from '../../client/command-link.js';
-import { GIVE_UP_MS } from '../../failover/durable/times.js';
+import { GIVE_UP_MS } from '../../failover/durable/timeouts.js';
 import { announcedReplicationPort } from '../announced-port.js';
-import { parseAnswer, type ReceivedAnswer } from '../../failover/durable/answer.js';
+import { parseVoterStatus, type ReceivedStatus } from '../../failover/durable/voter-status.js';
 import { formatAddress, type GroupRecord, type MemberAddress } from '../../failover/durable/group-record.js';
-import { storedTerm } from '../../failover/durable/history.js';
-import { onlyCopyOf } from '../../failover/durable/quorum.js';
-import type { AskResult } from '../../failover/durable/steps.js';
+import { storedTerm } from '../../failover/durable/history-position.js';
+import { onlyInSyncServerOf } from '../../failover/durable/quorum.js';
+import type { PollResult } from '../../failover/durable/machine-types.js';
 import type { Term } from '../../failover/durable/term.js';
 import { formatVoteRequest } from '../../failover/durable/voter.js';
 import type { Aof } from '../../engine/persistence/aof/aof.js';
@@ -14,11 +14,11 @@ import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
 import { openPeerLink } from '../peer-link.js';
 
-type AnswerCallback = (result: ReceivedAnswer | Extract<AskResult, string>, peerHost?: string) => void;
+type ResponseCallback = (result: ReceivedStatus | Extract<PollResult, string>, peerHost?: string) => void;
 
 interface MemberLink {
   readonly link: CommandLink;
-  readonly waiting: AnswerCallback[];
+  readonly waiting: ResponseCallback[];
   /** The timer that closes a link whose handshake is slow; null for any other link. */
   expiry: Timer | null;
 }
@@ -31,7 +31,7 @@ export class MemberLinks {
     private readonly aof: Aof | null = null,
   ) {}
 
-  ask(address: MemberAddress, term: Term, leading: GroupRecord | null, done: AnswerCallback): void {
+  poll(address: MemberAddress, term: Term, leading: GroupRecord | null, done: ResponseCallback): void {
     const { link, waiting } = this.links.get(formatAddress(address)) ?? this.connect(address);
     waiting.push(done);
     const port = announcedReplicationPort(this.server.config.values);
@@ -40,7 +40,7 @@ export class MemberLinks {
       ['REPLCONF', 'PREPARE', ...formatVoteRequest({ term, leading, syncedOffset, port })],
       (reply) => {
         waiting.shift()?.(
-          (typeof reply === 'string' ? parseAnswer(reply) : null) ?? 'refused',
+          (typeof reply === 'string' ? parseVoterStatus(reply) : null) ?? 'refused',
           link.remoteAddress,
         );
       },
@@ -51,7 +51,7 @@ export class MemberLinks {
    * Ends a poll. On a busy machine, or to a distant member, a handshake can take longer than any poll. Such a link is kept for the next
    * polls, because no election would ever end otherwise. It may still deliver responses to its old requests.
    */
-  hangUp(): void {
+  endPoll(): void {
     for (const [name, member] of this.links) {
       if (member.link.isShakingHands)
         member.expiry ??= this.server.platform.timers.after(GIVE_UP_MS, () => this.lose(name));
@@ -65,7 +65,7 @@ export class MemberLinks {
   }
 
   private syncedOffsetIn(record: GroupRecord): number | undefined {
-    const mark = onlyCopyOf(record) === null ? null : this.aof?.syncedMark;
+    const mark = onlyInSyncServerOf(record) === null ? null : this.aof?.syncedMark;
     return mark?.term === storedTerm(record) ? mark.offset : undefined;
   }
 
@@ -74,7 +74,7 @@ export class MemberLinks {
   }
 
   /** Closes a link, and returns the callbacks of its pending requests. */
-  private drop(name: string): readonly AnswerCallback[] {
+  private drop(name: string): readonly ResponseCallback[] {
     const member = this.links.get(name);
     this.links.delete(name);
     member?.expiry?.cancel();

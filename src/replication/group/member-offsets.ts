@@ -5,7 +5,7 @@
  * All requirements must be met. This class runs in every turn, so it allocates only for a new record.
  */
 import { membershipsOf, type GroupRecord } from '../../failover/durable/group-record.js';
-import { isFormed, type Requirement } from '../../failover/durable/quorum.js';
+import { isFormed, type QuorumRequirement } from '../../failover/durable/quorum.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 
@@ -17,14 +17,14 @@ interface CountedMembership {
   /** How many replicas must confirm a read. A master that serves alone needs no more replicas than it has. */
   readonly needed: number;
   /** The highest acknowledged offsets, in descending order. */
-  readonly greatest: number[];
+  readonly topOffsets: number[];
 }
 
 export interface MeasuredGroup {
   readonly record: GroupRecord | null;
   readonly servesAlone: boolean;
   /** The conditions for acknowledging a write. The array is replaced at each change, and is empty unless the server leads. */
-  readonly requirements: readonly Requirement[];
+  readonly requirements: readonly QuorumRequirement[];
 }
 
 export class MemberOffsets {
@@ -35,7 +35,7 @@ export class MemberOffsets {
   canConfirmReads = false;
   /** The group has enough replicas to confirm writes, whether they are connected or not. */
   hasEnoughMembers = false;
-  private requirements: readonly Requirement[] | null = null;
+  private requirements: readonly QuorumRequirement[] | null = null;
   private servesAlone = false;
   private memberships: readonly CountedMembership[] = [];
 
@@ -59,13 +59,13 @@ export class MemberOffsets {
   }
 
   private measureMembership(
-    { replicas, acknowledgements, needed, greatest }: CountedMembership,
+    { replicas, acknowledgements, needed, topOffsets }: CountedMembership,
     sessions: readonly ReplicaSession[],
     onDisk: boolean,
   ): void {
     let connected = 0;
     // `fill` would be a call into C++.
-    for (let i = 0; i < needed; i++) greatest[i] = -1;
+    for (let i = 0; i < needed; i++) topOffsets[i] = -1;
     for (let i = 0; i < sessions.length; i++) {
       const session = sessions[i];
       if (session.memberId === null || !replicas.has(session.memberId)) continue;
@@ -73,11 +73,11 @@ export class MemberOffsets {
       const offset = this.offsetOf(session, onDisk);
       if (offset < 0) continue;
       connected++;
-      insert(greatest, offset);
+      insert(topOffsets, offset);
     }
     if (connected < acknowledgements) this.canConfirmWrites = false;
     if (connected < needed) this.canConfirmReads = false;
-    if (needed > 0) this.reachedOffset = Math.min(this.reachedOffset, greatest[needed - 1]);
+    if (needed > 0) this.reachedOffset = Math.min(this.reachedOffset, topOffsets[needed - 1]);
   }
 }
 
@@ -86,7 +86,7 @@ function confirmedOffsetOf(session: ReplicaSession, onDisk: boolean): number {
 }
 
 function counted(
-  { replicas, needed: acknowledgements }: Requirement,
+  { replicas, needed: acknowledgements }: QuorumRequirement,
   servesAlone: boolean,
 ): CountedMembership {
   const needed = servesAlone ? Math.min(acknowledgements, replicas.length) : acknowledgements;
@@ -94,7 +94,7 @@ function counted(
     replicas: new Set(replicas),
     acknowledgements,
     needed,
-    greatest: new Array<number>(needed).fill(-1),
+    topOffsets: new Array<number>(needed).fill(-1),
   };
 }
 

@@ -1,12 +1,12 @@
 /** Reads from this server the facts that the state machine of its durable group decides by. */
 import { replicationPort } from '../../base/config/client-port.js';
 import { announcedReplicationPort } from '../announced-port.js';
-import type { ReplicaLink, ServerFacts } from '../../failover/durable/steps.js';
+import type { ReplicaLink, ServerFacts } from '../../failover/durable/machine-types.js';
 import type { Server } from '../../engine/server/server.js';
 import type { History } from '../history.js';
 import type { ReplicaSession } from '../master/replica-session.js';
 import type { MasterLink } from '../replica/master-link.js';
-import { RESPONSE_MS } from '../../failover/durable/times.js';
+import { RESPONSE_TIMEOUT_MS } from '../../failover/durable/timeouts.js';
 
 export interface FactSources {
   readonly server: Server;
@@ -31,7 +31,7 @@ interface Silence {
 export function readFacts(
   sources: FactSources,
   silence: Silence,
-  own: Pick<
+  groupFacts: Pick<
     ServerFacts,
     | 'boundForMs'
     | 'machineSilentInMs'
@@ -69,23 +69,24 @@ export function readFacts(
     replicas: sessions.flatMap((session) => replicaLink(session, nowMs, silence) ?? []),
     isClusterNode: server.mode === 'cluster',
     mayAppend: sources.mayAppend(),
-    isLogStalled: server.logStall.isStalled,
-    isFsyncOverdue: server.logStall.isOverdue,
-    usualFsyncMs: server.logStall.usualFsyncMs(nowMs),
+    isLogStalled: server.fsyncStall.isStalled,
+    isFsyncOverdue: server.fsyncStall.isOverdue,
+    usualFsyncMs: server.fsyncStall.usualFsyncMs(nowMs),
     // A server that is switching over, or whose AOF fails, does not campaign. Priority 0 tells the other candidates not to wait for it.
-    priority: own.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
+    priority: groupFacts.log.isFailing || !sources.mayAppend() ? 0 : priorityOf(sources),
     isInPreferredZone:
-      zone !== '' && zone === values[own.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
-    handicap: values['durable-handicap'],
+      zone !== '' &&
+      zone === values[groupFacts.electsInShard ? 'cluster-preferred-zone' : 'durable-preferred-zone'],
+    electionPenalty: values['durable-handicap'],
     isOutvoted: sources.isOutvoted(),
-    electionTimeoutMs: own.electsInShard
-      ? Math.max(values['cluster-node-timeout'], RESPONSE_MS)
+    electionTimeoutMs: groupFacts.electsInShard
+      ? Math.max(values['cluster-node-timeout'], RESPONSE_TIMEOUT_MS)
       : values['durable-election-timeout'],
     leaseMs: values['durable-lease'],
     peers: values['durable-peers'],
     witness: values['durable-witness'],
     declaration: declarationOf(server),
-    ...own,
+    ...groupFacts,
   };
 }
 
@@ -111,7 +112,7 @@ function replicaLink(session: ReplicaSession, nowMs: number, silence: Silence): 
     hasSavedRecords: session.hasSavedRecords,
     resumedOffset: session.resumedOffset,
     silentMs: silence.includes(session) ? Infinity : nowMs - session.lastHeardMs,
-    unexcusedMs: nowMs - silence.excusedUntilMs(session),
+    sinceSlowCommandMs: nowMs - silence.excusedUntilMs(session),
   };
 }
 

@@ -19,8 +19,8 @@ const ALL_KEYS = BUCKETS;
  * Beyond this many arguments in one turn, writes count as touching all keys. That bounds the cost at full speed, where most buckets would
  * be marked anyway.
  */
-const MOST_ARGUMENTS_PER_TURN = 128;
-const LARGEST_COMMAND_BYTES = 64 * 1024;
+const MAX_ARGUMENTS_PER_TURN = 128;
+const MAX_COMMAND_BYTES = 64 * 1024;
 
 export class UnconfirmedKeys implements PropagationObserver {
   /** The end of each bucket's last write, in the stream and in the log. */
@@ -36,7 +36,7 @@ export class UnconfirmedKeys implements PropagationObserver {
     offset: number,
   ) {
     this.offsets[ALL_KEYS] = offset;
-    this.logPositions[ALL_KEYS] = server.logPosition;
+    this.logPositions[ALL_KEYS] = server.aofPosition;
   }
 
   /** @param reachedOffset a write quorum has the stream up to here */
@@ -47,17 +47,16 @@ export class UnconfirmedKeys implements PropagationObserver {
 
   onPropagated(bytes: Buffer, start: number, end: number): void {
     const { request } = this;
-    const isAffordable =
-      this.argumentsInTurn < MOST_ARGUMENTS_PER_TURN && end - start <= LARGEST_COMMAND_BYTES;
-    if (!isAffordable || !request.locate(bytes, start, end)) return this.noteWrite(ALL_KEYS);
+    const isAffordable = this.argumentsInTurn < MAX_ARGUMENTS_PER_TURN && end - start <= MAX_COMMAND_BYTES;
+    if (!isAffordable || !request.locate(bytes, start, end)) return this.recordWrite(ALL_KEYS);
     this.argumentsInTurn += request.count;
     const command = this.server.commands.findRequested(request)?.calledBy(request);
     if (command?.usesOnlyNamedKeys === true) {
       const { positions, count } = command.keys.find(request);
-      if (count === 0) this.noteWrite(ALL_KEYS);
-      for (let i = 0; i < count; i++) this.noteWrite(this.bucketOf(request, positions[i]));
+      if (count === 0) this.recordWrite(ALL_KEYS);
+      for (let i = 0; i < count; i++) this.recordWrite(this.bucketOf(request, positions[i]));
     } else if (command?.name !== 'replconf' || !isRecord(request, SESSION_RECORD_PREFIX)) {
-      this.noteWrite(ALL_KEYS);
+      this.recordWrite(ALL_KEYS);
     }
     request.clear();
   }
@@ -71,9 +70,9 @@ export class UnconfirmedKeys implements PropagationObserver {
     return count > 0;
   }
 
-  private noteWrite(bucket: number): void {
+  private recordWrite(bucket: number): void {
     this.offsets[bucket] = this.server.replicationOffset;
-    this.logPositions[bucket] = this.server.logPosition;
+    this.logPositions[bucket] = this.server.aofPosition;
   }
 
   private isConfirmed(bucket: number): boolean {

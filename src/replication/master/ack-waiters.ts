@@ -59,7 +59,7 @@ export class AckWaiters {
       if (wait.local !== null && wait.local > 0 && !this.log.isEnabled) {
         wait.client.reply.error(WAITAOF_WITHOUT_AOF);
       } else if (this.isSatisfied(wait)) {
-        this.answer(wait);
+        this.sendReply(wait);
       } else {
         continue;
       }
@@ -70,14 +70,14 @@ export class AckWaiters {
   private begin(wait: Wait, timeoutMs: number): void {
     const { client } = wait;
     if (this.isSatisfied(wait) || this.server.dispatcher.deniesBlocking) {
-      this.answer(wait);
+      this.sendReply(wait);
       return;
     }
     this.waits.set(client, wait);
     this.server.blocking.block(
       client,
       timeoutMs,
-      () => this.answer(wait),
+      () => this.sendReply(wait),
       () => this.waits.delete(client),
     );
     this.requestAcks();
@@ -87,7 +87,7 @@ export class AckWaiters {
     return this.countReplicas(wait) >= wait.replicas && this.countLocal(wait) >= (wait.local ?? 0);
   }
 
-  private answer(wait: Wait): void {
+  private sendReply(wait: Wait): void {
     const { reply } = wait.client;
     if (wait.local !== null) {
       reply.arrayHeader(2);
@@ -108,5 +108,5 @@ export class AckWaiters {
 }
 
 function lastWriteOf(client: Client): Pick<Wait, 'client' | 'offset' | 'logPosition'> {
-  return { client, offset: client.lastWriteOffset, logPosition: client.lastLogPosition };
+  return { client, offset: client.lastWriteOffset, logPosition: client.lastAofPosition };
 }

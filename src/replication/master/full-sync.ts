@@ -17,7 +17,7 @@ import type { History } from '../history.js';
 import { advance, type Offset } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
 import type { TranslatedHistory } from '../translated-history.js';
-import { SnapshotFileSender, StreamedSnapshotSender } from './payload-senders.js';
+import { SnapshotFileSender, StreamedSnapshotSender } from './snapshot-senders.js';
 import type { ReplicaSession } from './replica-session.js';
 import type { Replicas } from './replicas.js';
 import { isSamePlan, planSnapshot, type SnapshotPlan } from './snapshot-plan.js';
@@ -280,7 +280,7 @@ export class FullSync {
     if (cursor !== null) session.history = history;
     if (session.isLegacy) return;
     const { replid } = history.identity;
-    const interleaves = cursor !== null && session.options.takesInterleaved;
+    const interleaves = cursor !== null && session.options.supportsInterleaving;
     const form = interleaves ? ` ${INTERLEAVING_CAPABILITY}` : '';
     session.send(Buffer.from(`+FULLRESYNC ${replid} ${offset}${form}\r\n`, 'latin1'));
     session.isInterleaving = interleaves;
@@ -391,15 +391,16 @@ export class FullSync {
   /** Pauses the snapshot while replicas are slow, and resumes it when they have caught up. */
   private applyBackpressure(snapshot: CurrentSnapshot & { kind: 'sockets' }): void {
     if (snapshot.job === null || snapshot.complete) return;
-    let least = Infinity;
-    let most = 0;
+    let minQueuedBytes = Infinity;
+    let maxQueuedBytes = 0;
     for (const { queuedBytes } of snapshot.senders.values()) {
-      least = Math.min(least, queuedBytes);
-      most = Math.max(most, queuedBytes);
+      minQueuedBytes = Math.min(minQueuedBytes, queuedBytes);
+      maxQueuedBytes = Math.max(maxQueuedBytes, queuedBytes);
     }
     const { snapshotQueuedBytes, snapshotLaggingBytes } = this.context.server.knobs;
     const shouldPause =
-      most > snapshotLaggingBytes || (least > snapshotQueuedBytes && snapshot.senders.size > 0);
+      maxQueuedBytes > snapshotLaggingBytes ||
+      (minQueuedBytes > snapshotQueuedBytes && snapshot.senders.size > 0);
     if (shouldPause === snapshot.paused) return;
     snapshot.paused = shouldPause;
     if (shouldPause) snapshot.job.pause();

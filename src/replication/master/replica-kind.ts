@@ -14,7 +14,7 @@ export type LimitedKind = (typeof LIMITED_KINDS)[number];
 export type ReplicaKind = LimitedKind | 'any';
 
 /** The fields of a handshake that reveal the kind of replica. */
-export interface Announcements {
+export interface HandshakeCapabilities {
   readonly listeningPort: number;
   readonly readsAllDialects: boolean;
   readonly isRedis8: boolean;
@@ -39,7 +39,7 @@ export function kindOf({
   readsAllDialects,
   isRedis8,
   valkeyVersion,
-}: Announcements): ReplicaKind {
+}: HandshakeCapabilities): ReplicaKind {
   if (readsAllDialects) return 'any';
   if (valkeyVersion !== null) return valkeyVersion >= 9 ? 'valkey9' : 'valkey8';
   if (isRedis8) return 'redis8';

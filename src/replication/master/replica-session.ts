@@ -8,19 +8,19 @@
 import type { SnapshotContents } from '../../engine/persistence/replica-snapshots.js';
 import type { Connection, ConnectionHandler } from '../../base/platform/platform.js';
 import type { Client } from '../../engine/server/clients/client.js';
-import type { GroupAnswer } from '../../failover/durable/answer.js';
+import type { VoterStatus } from '../../failover/durable/voter-status.js';
 import type { MemberId } from '../../failover/durable/term.js';
 import { BacklogCursor, type StreamCursor } from '../backlog.js';
 import type { History } from '../history.js';
 import { START, type Offset } from '../identity.js';
-import { Channel, partHeader } from '../interleaving.js';
-import { kindOf, type Announcements, type ReplicaKind } from './replica-kind.js';
+import { Channel, frameHeader } from '../interleaving.js';
+import { kindOf, type HandshakeCapabilities, type ReplicaKind } from './replica-kind.js';
 
 /** The maximum number of stream bytes in one system call. */
 const MAX_GATHERED_BYTES = 1024 * 1024;
 
 /** The options that a client sets with REPLCONF before it becomes a replica. */
-export class ReplconfOptions implements Announcements {
+export class ReplconfOptions implements HandshakeCapabilities {
   listeningPort = 0;
   /** `ip-address`: shown instead of the address of the connection. */
   announcedAddress: string | null = null;
@@ -28,12 +28,12 @@ export class ReplconfOptions implements Announcements {
   nodeId: string | null = null;
   supportsEof = false;
   supportsPsync2 = false;
-  takesInterleaved = false;
+  supportsInterleaving = false;
   readsAllDialects = false;
   isRedis8 = false;
   valkeyVersion: number | null = null;
   /** The handshake status of a replica in durable mode; null for any other. */
-  introduction: GroupAnswer | null = null;
+  introduction: VoterStatus | null = null;
   /** The id in that introduction, if this server was in durable mode too. */
   memberId: MemberId | null = null;
   /** `rdb-only`: the connection is closed after the snapshot. */
@@ -41,7 +41,7 @@ export class ReplconfOptions implements Announcements {
   /** `follower`: the client is a backup process, not a replica. */
   isFollower = false;
   /** REPLCONF CATCH-UP: the stored term and the offset that another replica expects of this one's dataset. */
-  catchUpPlace: string | null = null;
+  catchUpPosition: string | null = null;
   /** The parts of the dataset that the snapshot is to contain. */
   filter: SnapshotContents = { data: true, functions: true };
 
@@ -170,7 +170,7 @@ export class ReplicaSession implements ConnectionHandler {
   /** The replica gets the stream from the cursor's position on. */
   goOnline(cursor: StreamCursor, afterAck: boolean, nowMs: number): void {
     this.state = { kind: 'online', cursor, afterAck: afterAck && !this.isInterleaving };
-    if (this.isInterleaving) this.write(partHeader(Channel.End, 0));
+    if (this.isInterleaving) this.write(frameHeader(Channel.End, 0));
     this.isInterleaving = false;
     this.onlineSinceMs = nowMs;
   }
@@ -235,7 +235,7 @@ export class ReplicaSession implements ConnectionHandler {
 
   /** Immediately writes bytes that are not part of the stream to the connection. */
   send(bytes: Buffer): void {
-    if (this.isInterleaving) this.write(partHeader(Channel.Payload, bytes.length));
+    if (this.isInterleaving) this.write(frameHeader(Channel.Payload, bytes.length));
     this.write(bytes);
   }
 
@@ -245,7 +245,7 @@ export class ReplicaSession implements ConnectionHandler {
       if (cursor.pendingBytes > streamPieceBytes && this.writeBlocks(cursor)) continue;
       const bytes = cursor.read(streamPieceBytes);
       if (bytes === null) return;
-      if (this.isInterleaving) this.write(partHeader(Channel.Stream, bytes.length));
+      if (this.isInterleaving) this.write(frameHeader(Channel.Stream, bytes.length));
       this.write(bytes);
     }
   }

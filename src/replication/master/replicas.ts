@@ -134,7 +134,7 @@ export class Replicas {
    * Disconnects replicas that have a reply pending, because a replica would mistake the reply for a part of the stream. Only REPLCONF ACK
    * gets no reply.
    */
-  disconnectAnswered(): void {
+  disconnectWithPendingReplies(): void {
     for (const session of this.receivers) {
       if (session.client.reply.pendingBytes > 0) this.disconnectForReply(session.client);
     }

@@ -4,7 +4,7 @@ import { UnwritableData, type SnapshotFormat } from '../../engine/persistence/sn
 import type { BackLengthForm } from '../../data/rdb/listpack-size.js';
 import type { History } from '../history.js';
 import { needsValkey } from '../newer-commands.js';
-import { readerOfKind, valkeyVersionOf, type Announcements } from './replica-kind.js';
+import { readerOfKind, valkeyVersionOf, type HandshakeCapabilities } from './replica-kind.js';
 import type { ReplicaSession } from './replica-session.js';
 
 export interface SnapshotPlan extends SnapshotFormat {
@@ -19,7 +19,7 @@ export function planSnapshot(
   followed: History | null,
 ): SnapshotPlan | UnwritableData {
   const backLengths = options.isFollower ? source.backLengths() : backLengthsFor(options, source);
-  if (kind === 'any') return { version: source.ownVersion, backLengths, isTranslated: false };
+  if (kind === 'any') return { version: source.preferredVersion, backLengths, isTranslated: false };
   const reader = readerOfKind(kind);
   const version = source.versionFor(reader);
   if (version instanceof UnwritableData) return version;
@@ -36,7 +36,7 @@ export function planSnapshot(
 }
 
 /** The form of the listpack back-lengths for a replica. Older releases of Vedette read only the long form. */
-function backLengthsFor(replica: Announcements, source: ReplicaSnapshots): BackLengthForm {
+function backLengthsFor(replica: HandshakeCapabilities, source: ReplicaSnapshots): BackLengthForm {
   if (replica.readsAllDialects) return 'long';
   if (replica.valkeyVersion !== null)
     return replica.valkeyVersion >= valkeyVersionOf(9, 1) ? 'short' : 'long';

@@ -10,12 +10,12 @@
  */
 import type { Timer } from '../../base/platform/platform.js';
 import type { Server } from '../../engine/server/server.js';
-import { BATCH_MS } from '../group/times.js';
+import { BATCH_MS } from '../group/master-timings.js';
 import type { OutgoingStream } from '../outgoing-stream.js';
 import type { Replicas } from './replicas.js';
 
 /** With fewer turns than this in a batch, its timer costs as much as it saves. */
-const FEWEST_TURNS = 4;
+const MIN_TURNS_PER_BATCH = 4;
 /** The replies to a large write go out before the spare replicas get it. */
 const AFTER_REPLIES_MS = 1;
 /** One in this many large writes goes to all replicas simultaneously, so that a faster replica can replace a slower one. */
@@ -56,7 +56,7 @@ export class StreamBatches {
     if (mayWait && this.headStart !== null) return this.replicas.feed(Infinity);
     if (mayWait) this.countTurn();
     this.replicas.feed(
-      mayWait && this.timer !== null && this.longestWaitMs <= lateReplyMs
+      mayWait && this.timer !== null && this.oldestReplyWaitMs <= lateReplyMs
         ? this.server.knobs.streamBatchBytes
         : 0,
     );
@@ -87,7 +87,7 @@ export class StreamBatches {
     });
   }
 
-  private get longestWaitMs(): number {
+  private get oldestReplyWaitMs(): number {
     const { heldReplies, steadyClock, steadyNowMs } = this.server;
     return steadyClock.toMonotonic(steadyNowMs) - heldReplies.oldestMs;
   }
@@ -99,14 +99,14 @@ export class StreamBatches {
     if (steadyNowMs - this.intervalBeganMs >= BATCH_MS) {
       this.intervalBeganMs = steadyNowMs;
       this.turns = 1;
-    } else if (this.turns > FEWEST_TURNS) {
+    } else if (this.turns > MIN_TURNS_PER_BATCH) {
       this.turns = 0;
       this.timer = platform.timers.every(BATCH_MS, this.endInterval);
     }
   }
 
   private readonly endInterval = (): void => {
-    if (this.turns < FEWEST_TURNS) this.stopBatches();
+    if (this.turns < MIN_TURNS_PER_BATCH) this.stopBatches();
     this.turns = 0;
     if (this.headStart === null) this.feedSpares();
   };

@@ -46,24 +46,24 @@ export class SyncService {
     if (client.connection === null || this.context.replicas.of(client) !== undefined) return false;
     const options = this.replconfOptionsOf(client);
     const { filter, supportsEof } = options;
-    let problem = this.context.refusal(options);
-    if (problem === null && client.pendingOutputBytes > 0) {
-      problem = 'ERR SYNC and PSYNC are invalid with pending output';
+    let error = this.context.refusal(options);
+    if (error === null && client.pendingOutputBytes > 0) {
+      error = 'ERR SYNC and PSYNC are invalid with pending output';
     }
-    if (problem === null && (!filter.data || !filter.functions) && !supportsEof) {
-      problem = 'ERR Filtered replica requires EOF capability';
+    if (error === null && (!filter.data || !filter.functions) && !supportsEof) {
+      error = 'ERR Filtered replica requires EOF capability';
     }
-    if (problem !== null) client.reply.error(problem);
-    return problem === null;
+    if (error !== null) client.reply.error(error);
+    return error === null;
   }
 
   /** PSYNC: continues the stream if possible, or begins a full resynchronisation. */
-  answerPsync(client: Client, request: PsyncRequest): void {
+  handlePsync(client: Client, request: PsyncRequest): void {
     const { server, translated } = this.context;
     const history =
       translated.history?.identity.replid === request.replid ? translated.history : this.context.history;
     // A restarted replica has no backlog in memory yet.
-    if (this.replconfOptionsOf(client).catchUpPlace !== null) history.keepBacklog();
+    if (this.replconfOptionsOf(client).catchUpPosition !== null) history.keepBacklog();
     const decision = history.decide(request);
     if (decision.kind === 'continue') {
       const barrier = history.stream.barriers.after(
@@ -89,7 +89,7 @@ export class SyncService {
     server.statistics.syncFull++;
     if (server.config.values['repl-disable-tcp-nodelay']) session.connection.setNoDelay(false);
     // A restarted replica stays in its master's history.
-    if (session.options.catchUpPlace !== null) history.keepBacklog();
+    if (session.options.catchUpPosition !== null) history.keepBacklog();
     if (history.stream.backlog === null) {
       history.beginBacklog();
       onBacklogCreated();
@@ -107,8 +107,8 @@ export class SyncService {
     const session = this.openSession(client, false);
     if (session === null || backlog === null) return;
     server.statistics.syncPartialOk++;
-    const answer = session.options.supportsPsync2 ? `+CONTINUE ${history.identity.replid}` : '+CONTINUE';
-    session.send(Buffer.from(`${answer}\r\n`, 'latin1'));
+    const reply = session.options.supportsPsync2 ? `+CONTINUE ${history.identity.replid}` : '+CONTINUE';
+    session.send(Buffer.from(`${reply}\r\n`, 'latin1'));
     const cursor = from < backlog.first ? diskBacklog.open(session, backlog, from - 1) : backlog.open(from);
     server.log.notice(
       `Partial resynchronization request from ${session.name} accepted. ` +

@@ -21,33 +21,33 @@ export interface AcknowledgingMember {
 export class Acknowledger {
   /** The writer is reused, because a member of a durable group acknowledges in each turn. */
   private readonly writer = new CommandWriter();
-  private saidApplied: Offset | null = null;
-  private saidDurable: Offset | null = null;
-  private saidCounted = -1;
-  private saidSaved = true;
+  private sentAppliedOffset: Offset | null = null;
+  private sentDiskOffset: Offset | null = null;
+  private sentCountedOffset = -1;
+  private sentHasSavedRecord = true;
   /** The last acknowledgement had a limit, so another one has to follow. */
-  private hasSaidLimit = false;
+  private hasSentLimit = false;
   /** The last batch rank that was sent. It holds until its connection closes. */
-  private saidRank = NO_RANK;
+  private sentRank = NO_RANK;
   private rankedConnection: Connection | null = null;
 
   lags(applier: StreamApplier): boolean {
-    return applier.offsetToAcknowledge !== this.saidApplied;
+    return applier.offsetToAcknowledge !== this.sentAppliedOffset;
   }
 
   isOutdated(applier: StreamApplier, diskOffset: Offset | null): boolean {
-    return this.lags(applier) || this.hasSaidLimit || diskOffset !== this.saidDurable;
+    return this.lags(applier) || this.hasSentLimit || diskOffset !== this.sentDiskOffset;
   }
 
   /** Whether an acknowledgement could release a reply, commit a record or lift backpressure. Any other only wakes the master. */
   isUrgent(applier: StreamApplier, member: AcknowledgingMember, diskOffset: Offset | null): boolean {
     const appliedOffset = applier.offsetToAcknowledge;
     return (
-      diskOffset !== this.saidDurable ||
-      Math.min(member.limitOffset, appliedOffset) !== this.saidCounted ||
-      member.hasSavedRecord !== this.saidSaved ||
+      diskOffset !== this.sentDiskOffset ||
+      Math.min(member.limitOffset, appliedOffset) !== this.sentCountedOffset ||
+      member.hasSavedRecord !== this.sentHasSavedRecord ||
       applier.isWaiting ||
-      applier.receivedOffset - (this.saidApplied ?? 0) >= applier.client.server.knobs.streamBatchBytes
+      applier.receivedOffset - (this.sentAppliedOffset ?? 0) >= applier.client.server.knobs.streamBatchBytes
     );
   }
 
@@ -60,32 +60,32 @@ export class Acknowledger {
   ): void {
     member.onAcknowledge();
     const appliedOffset = applier.offsetToAcknowledge;
-    this.saidApplied = appliedOffset;
-    this.saidDurable = diskOffset;
+    this.sentAppliedOffset = appliedOffset;
+    this.sentDiskOffset = diskOffset;
     const { limitOffset, hasSavedRecord } = member;
-    this.hasSaidLimit = limitOffset < appliedOffset || !hasSavedRecord;
-    this.saidCounted = Math.min(limitOffset, appliedOffset);
-    this.saidSaved = hasSavedRecord;
-    const saysLimit = this.hasSaidLimit;
-    const saysReceived = applier.awaitsRest && member.hasDurableMaster;
+    this.hasSentLimit = limitOffset < appliedOffset || !hasSavedRecord;
+    this.sentCountedOffset = Math.min(limitOffset, appliedOffset);
+    this.sentHasSavedRecord = hasSavedRecord;
+    const sendsLimit = this.hasSentLimit;
+    const sendsReceived = applier.awaitsMoreBytes && member.hasDurableMaster;
     const rank = member.hasDurableMaster && !member.isDiskSlow ? batchRank(applier.client.server) : NO_RANK;
-    const saysRank = rank !== (this.rankedConnection === connection ? this.saidRank : NO_RANK);
-    this.saidRank = rank;
+    const sendsRank = rank !== (this.rankedConnection === connection ? this.sentRank : NO_RANK);
+    this.sentRank = rank;
     this.rankedConnection = connection;
-    const words =
+    const argCount =
       3 +
       (diskOffset === null ? 0 : 2) +
-      (saysLimit ? 2 : 0) +
-      (saysReceived ? 2 : 0) +
-      (saysRank ? 2 : 0) +
+      (sendsLimit ? 2 : 0) +
+      (sendsReceived ? 2 : 0) +
+      (sendsRank ? 2 : 0) +
       (countsInMemory ? 2 : 0);
-    const writer = this.writer.clear().begin(words).text('REPLCONF').text('ACK');
+    const writer = this.writer.clear().begin(argCount).text('REPLCONF').text('ACK');
     writer.integer(appliedOffset);
     if (diskOffset !== null) writer.text('FACK').integer(diskOffset);
-    if (saysLimit) writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(this.saidCounted);
-    if (saysReceived) writer.text('RECEIVED').integer(applier.receivedOffset);
+    if (sendsLimit) writer.text(hasSavedRecord ? 'LIMIT' : 'UNSAVED').integer(this.sentCountedOffset);
+    if (sendsReceived) writer.text('RECEIVED').integer(applier.receivedOffset);
     // Redis and earlier releases ignore further arguments.
-    if (saysRank) writer.text('RANK').integer(rank);
+    if (sendsRank) writer.text('RANK').integer(rank);
     if (countsInMemory) writer.text('COUNT').text('MEMORY');
     const written = connection.tryWrite?.(writer.buffer, writer.length) ?? 0;
     if (written < writer.length)

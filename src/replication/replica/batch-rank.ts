@@ -2,8 +2,8 @@
  * Whether receiving the stream in batches (master/stream-batches.ts) would harm this replica. The longest history wins an election, so a
  * replica may fall behind only while another one is at least as good a successor.
  */
-import { GREATEST_HANDICAP } from '../../base/config/directives/replication.js';
-import { LONG_ABSENCE_MS } from '../../failover/durable/times.js';
+import { MAX_ELECTION_PENALTY } from '../../base/config/directives/replication.js';
+import { LONG_ABSENCE_MS } from '../../failover/durable/timeouts.js';
 import type { Server } from '../../engine/server/server.js';
 
 /** The rank of a replica that gets each write immediately, and because of which no other one falls behind. */
@@ -21,8 +21,8 @@ export function batchRank(server: Server): number {
   if (hasReaders(server) || !mayLead || isZoneUnclear) return NO_RANK;
   const isPreferred =
     zone !== '' && zone === (isNode ? values['cluster-preferred-zone'] : values['durable-preferred-zone']);
-  const place = 2 * (isNode ? 0 : priority) + (isPreferred ? 0 : 1);
-  return place * (GREATEST_HANDICAP + 1) + values['durable-handicap'];
+  const position = 2 * (isNode ? 0 : priority) + (isPreferred ? 0 : 1);
+  return position * (MAX_ELECTION_PENALTY + 1) + values['durable-handicap'];
 }
 
 /** Whether somebody could notice that writes are executed later than they arrive (deferred-writes.ts). */

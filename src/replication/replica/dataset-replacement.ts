@@ -21,12 +21,12 @@ export interface SnapshotLoadContext {
 export const SHUTTING_DOWN =
   'MASTER <-> REPLICA sync: The snapshot is not loaded, because this server shuts down';
 
-export function newTransferPace({ platform, log }: Server): Progress {
+export function newTransferProgress({ platform, log }: Server): Progress {
   return new Progress(platform.clock, log, 'MASTER <-> REPLICA sync: Receiving the keys');
 }
 
 /** A second dataset, into which a snapshot is loaded while it arrives. */
-export class DatasetAside {
+export class StagingDataset {
   readonly loader: KeyspaceLoader;
   private readonly built: Keyspace;
 

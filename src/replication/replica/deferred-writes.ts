@@ -7,19 +7,19 @@
  * other command of the stream, and the end of the link.
  */
 import type { Timer } from '../../base/platform/platform.js';
-import { allocateBytes, copyBytes, NO_BYTES } from '../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES } from '../../base/resp/buffer-operations.js';
 import { Request } from '../../base/resp/request.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Command } from '../../engine/server/dispatch/command.js';
 import { NO_DATABASE } from '../../engine/server/dispatch/propagation.js';
-import { BATCH_MS } from '../group/times.js';
+import { BATCH_MS } from '../group/master-timings.js';
 import type { StreamBarriers } from '../stream-barriers.js';
 import { isRecord, SESSION_RECORD_PREFIX } from '../stream-records.js';
 
 /** A longer chunk of the stream is a batch already, and is not deferred. */
-const LONGEST_CHUNK_BYTES = 8 * 1024;
+const MAX_CHUNK_BYTES = 8 * 1024;
 /** With longer pauses between writes a batch would not repay its timer. */
-const LONGEST_PAUSE_MS = BATCH_MS / 4;
+const MAX_WRITE_GAP_MS = BATCH_MS / 4;
 
 export class DeferredWrites {
   private bytes = NO_BYTES;
@@ -39,15 +39,14 @@ export class DeferredWrites {
    * Logs the complete units of short writes with which a chunk begins. Returns their length.
    * @param offset the stream's offset before the chunk
    */
-  take(chunk: Buffer, offset: number): number {
+  accept(chunk: Buffer, offset: number): number {
     const { server } = this.client;
-    const isBusy = server.steadyNowMs - this.lastChunkMs < LONGEST_PAUSE_MS;
+    const isBusy = server.steadyNowMs - this.lastChunkMs < MAX_WRITE_GAP_MS;
     this.lastChunkMs = server.steadyNowMs;
-    if (!isBusy || chunk.length > LONGEST_CHUNK_BYTES) return 0;
+    if (!isBusy || chunk.length > MAX_CHUNK_BYTES) return 0;
     const length = this.log(chunk, offset);
     if (length === 0) return 0;
-    if (this.bytes.length === 0)
-      this.bytes = allocateBytes(server.knobs.streamBatchBytes + LONGEST_CHUNK_BYTES);
+    if (this.bytes.length === 0) this.bytes = allocateBytes(server.knobs.streamBatchBytes + MAX_CHUNK_BYTES);
     copyBytes(chunk, 0, this.bytes, this.length, length);
     this.length += length;
     server.deferredWork = this.execute;
@@ -129,6 +128,6 @@ export class DeferredWrites {
  * Whether a write may be deferred. Slow commands may not, because backpressure and the detection of busy servers rely on their being
  * acknowledged only after their execution.
  */
-function isShortWrite({ isWrite, isTimedInRuns, runsAtOnce, findLongArgument }: Command): boolean {
-  return isWrite && isTimedInRuns && runsAtOnce && findLongArgument === null;
+function isShortWrite({ isWrite, isTimedInRuns, runsImmediately, findLongArgument }: Command): boolean {
+  return isWrite && isTimedInRuns && runsImmediately && findLongArgument === null;
 }

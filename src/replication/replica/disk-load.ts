@@ -6,7 +6,7 @@
  * checks, so it does not read the file. The file then becomes the base of the append-only log, or without a log the snapshot file.
  */
 import { dirname } from 'node:path';
-import type { DatasetProblem } from '../../engine/persistence/errors.js';
+import type { DatasetLoadError } from '../../engine/persistence/errors.js';
 import type { SnapshotFacts } from '../../engine/persistence/loading/keyspace-loader.js';
 import type { FileLoad } from '../../engine/persistence/loading/file-load.js';
 import { refusalOf, SnapshotCheck } from '../../engine/persistence/loading/snapshot-check.js';
@@ -19,8 +19,8 @@ import type { Progress } from '../../engine/server/progress.js';
 import {
   discardDataset,
   announceDataset,
-  DatasetAside,
-  newTransferPace,
+  StagingDataset,
+  newTransferProgress,
   SHUTTING_DOWN,
   type SnapshotLoadContext,
 } from './dataset-replacement.js';
@@ -33,7 +33,7 @@ export class DiskLoad implements SnapshotLoad {
   private readonly file: TemporaryFile | null = null;
   private readonly check: Pick<SnapshotCheck, 'push' | 'end'>;
   private readonly reading: Pick<SnapshotCheck, 'reader' | 'keysLoaded' | 'keysAnnounced'>;
-  private readonly aside: DatasetAside | null;
+  private readonly staging: StagingDataset | null;
   private state: 'receiving' | 'loading' | 'over' = 'receiving';
   /** The block that is being filled for the next write. `spareBlocks` has those of finished writes. */
   private block: Buffer = Buffer.allocUnsafeSlow(BLOCK_BYTES);
@@ -50,14 +50,14 @@ export class DiskLoad implements SnapshotLoad {
     private readonly listener: SnapshotLoadListener,
   ) {
     const { server, persistence } = context;
-    this.pace = newTransferPace(server);
+    this.pace = newTransferProgress(server);
     // `key-load-delay` lengthens the time in which the server replies -LOADING, which only the load of the file has.
-    const loadsAside = server.keyspace.size === 0 && server.config.values['key-load-delay'] === 0;
-    this.aside = loadsAside ? new DatasetAside(context) : null;
-    if (this.aside === null) this.check = this.reading = new SnapshotCheck(server);
+    const loadsIntoStaging = server.keyspace.size === 0 && server.config.values['key-load-delay'] === 0;
+    this.staging = loadsIntoStaging ? new StagingDataset(context) : null;
+    if (this.staging === null) this.check = this.reading = new SnapshotCheck(server);
     else {
-      this.check = checkByLoading(this.aside, context);
-      this.reading = this.aside.loader;
+      this.check = checkByLoading(this.staging, context);
+      this.reading = this.staging.loader;
     }
     try {
       this.file = persistence.temporaries.create('snapshot');
@@ -73,7 +73,7 @@ export class DiskLoad implements SnapshotLoad {
     const refusal = this.check.push(bytes);
     if (refusal !== null) return this.refuse(refusal);
     this.receivedBytes += bytes.length;
-    this.pace.note(this.reading.keysLoaded, this.reading.keysAnnounced);
+    this.pace.update(this.reading.keysLoaded, this.reading.keysAnnounced);
     for (let at = 0; at < bytes.length;) {
       const copied = bytes.copy(this.block, this.filledBytes, at);
       at += copied;
@@ -101,8 +101,8 @@ export class DiskLoad implements SnapshotLoad {
     if (state === 'over') return;
     this.state = 'over';
     this.file?.discard();
-    this.aside?.discard();
-    if (state !== 'loading' || this.aside !== null) return;
+    this.staging?.discard();
+    if (state !== 'loading' || this.staging !== null) return;
     fileLoad?.stop();
     persistence.loading.end();
     for (const database of server.keyspace.databases) database.flush();
@@ -159,7 +159,7 @@ export class DiskLoad implements SnapshotLoad {
     this.state = 'loading';
     discardDataset(this.context);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
-    if (this.aside !== null) return this.complete(file, this.aside.loader.facts);
+    if (this.staging !== null) return this.complete(file, this.staging.loader.facts);
     this.fileLoad = persistence.loading.loadFile(file.path, false, (problem, facts) => {
       if (facts === null) this.loadFailed(problem);
       else this.complete(file, facts);
@@ -167,10 +167,10 @@ export class DiskLoad implements SnapshotLoad {
   }
 
   private complete(file: TemporaryFile, facts: SnapshotFacts): void {
-    const refusal = this.context.persistence.snapshots.takeFunctions(facts.functions);
+    const refusal = this.context.persistence.snapshots.installFunctions(facts.functions);
     if (refusal !== null) return this.refuse(refusal);
     this.state = 'over';
-    this.aside?.install();
+    this.staging?.install();
     const { appendonly } = this.context.server.config.values;
     if (appendonly) this.renewSnapshot();
     else this.keep(file);
@@ -199,7 +199,7 @@ export class DiskLoad implements SnapshotLoad {
     }
   }
 
-  private loadFailed(problem: DatasetProblem | null): void {
+  private loadFailed(problem: DatasetLoadError | null): void {
     if (problem?.cause instanceof RdbError) this.refuse(problem.cause.message);
     else this.fail('Failed trying to load the MASTER synchronization DB from disk', problem?.cause);
   }
@@ -244,7 +244,7 @@ export class DiskLoad implements SnapshotLoad {
 }
 
 function checkByLoading(
-  { loader }: DatasetAside,
+  { loader }: StagingDataset,
   { server }: SnapshotLoadContext,
 ): Pick<SnapshotCheck, 'push' | 'end'> {
   const { reader } = loader;

@@ -10,15 +10,15 @@ import type { AnnouncedPayload, SnapshotLoad, SnapshotLoadListener } from './sna
 import type { Progress } from '../../engine/server/progress.js';
 import {
   announceDataset,
-  DatasetAside,
-  newTransferPace,
+  StagingDataset,
+  newTransferProgress,
   SHUTTING_DOWN,
   type SnapshotLoadContext,
 } from './dataset-replacement.js';
 
 export class DisklessLoad implements SnapshotLoad {
   readonly pace: Progress;
-  private readonly aside: DatasetAside;
+  private readonly staging: StagingDataset;
   private readonly loader: KeyspaceLoader;
   /** The present pause of `key-load-delay`. */
   private delay: Timer | null = null;
@@ -33,10 +33,10 @@ export class DisklessLoad implements SnapshotLoad {
     private readonly isSwapDb: boolean,
   ) {
     const { server, persistence } = context;
-    this.pace = newTransferPace(server);
+    this.pace = newTransferProgress(server);
     server.log.notice('MASTER <-> REPLICA sync: Loading DB in memory');
-    this.aside = new DatasetAside(context);
-    this.loader = this.aside.loader;
+    this.staging = new StagingDataset(context);
+    this.loader = this.staging.loader;
     persistence.loading.begin(frame.kind === 'length' ? frame.bytes : 0, isSwapDb && isSameHistory);
   }
 
@@ -45,7 +45,7 @@ export class DisklessLoad implements SnapshotLoad {
     this.receivedBytes += bytes.length;
     this.context.persistence.loading.setLoadedBytes(this.receivedBytes);
     this.read(() => this.loader.reader.push(bytes));
-    this.pace.note(this.loader.keysLoaded, this.loader.keysAnnounced);
+    this.pace.update(this.loader.keysLoaded, this.loader.keysAnnounced);
   }
 
   finish(): void {
@@ -58,17 +58,17 @@ export class DisklessLoad implements SnapshotLoad {
     this.fail({ offset: this.loader.reader.offset, reason: 'the connection to the master is gone' }, false);
   }
 
-  private fail({ offset, reason }: Pick<RdbError, 'offset' | 'reason'>, tells = true): void {
+  private fail({ offset, reason }: Pick<RdbError, 'offset' | 'reason'>, notifiesListener = true): void {
     const { log } = this.context.server;
     const problem = `Internal error in RDB reading offset ${offset}: ${reason}`;
     log.warning(problem);
     log.warning('Failed trying to load the MASTER synchronization DB from socket, check server logs.');
     this.stop();
-    this.aside.discard();
+    this.staging.discard();
     if (this.isSwapDb) {
       log.notice('MASTER <-> REPLICA sync: Discarding temporary DB in background');
     }
-    if (tells) this.listener.onRefused(`${reason} (at byte ${offset})`);
+    if (notifiesListener) this.listener.onRefused(`${reason} (at byte ${offset})`);
   }
 
   private read(step: () => void): void {
@@ -100,16 +100,16 @@ export class DisklessLoad implements SnapshotLoad {
     const { server, persistence } = context;
     if (server.shutdown.isFinishing) {
       this.stop();
-      this.aside.discard();
+      this.staging.discard();
       return this.listener.onFailed(SHUTTING_DOWN);
     }
-    const problem = persistence.snapshots.takeFunctions(loader.facts.functions);
+    const problem = persistence.snapshots.installFunctions(loader.facts.functions);
     if (problem !== null) return this.fail({ offset: loader.reader.offset, reason: problem });
     this.stop();
     context.detachReplicas();
     if (this.isSwapDb) server.log.notice('MASTER <-> REPLICA sync: Swapping active DB with loaded DB');
     server.tracking.flushed();
-    this.aside.install();
+    this.staging.install();
     announceDataset(context);
     const { streamDatabase, replication } = loader.facts;
     this.listener.onLoaded({ streamDatabase, term: replication?.term });

@@ -4,11 +4,11 @@
  */
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
-import { OWN_USER_PREFIX } from '../../base/resp/observers.js';
+import { INTERNAL_USER_PREFIX } from '../../base/resp/well-known-names.js';
 import { infoFields } from '../../client/info.js';
 import { parseReplicationId, type Offset, type ReplicationId } from '../identity.js';
 import { INTERLEAVING_CAPABILITY } from '../interleaving.js';
-import { parseReport, reportInInfo, type MasterReport } from '../last-copy/master-report.js';
+import { parseReport, reportInInfo, type MasterReport } from '../data-loss-guard/master-report.js';
 import { ALL_DIALECTS_CAPABILITY } from '../master/replica-kind.js';
 
 export interface HandshakeOptions {
@@ -26,9 +26,9 @@ export interface HandshakeOptions {
   readonly group: GroupIntroduction | null;
   /** Checks the master's dataset before PSYNC; null if the replica has no reason to refuse a master. */
   readonly check: MasterCheck | null;
-  readonly history?: HistoryQuestion | null;
+  readonly history?: HistoryQuery | null;
   /** In a cluster: classifies the node id of the server that responds. */
-  readonly judgeNode?: (id: string) => MasterIdentity;
+  readonly identifyNode?: (id: string) => MasterIdentity;
   /** This node's own id. Behind NAT its master cannot recognise it by its address. */
   readonly nodeId?: () => string;
   /** FAILOVER: tells the new master to promote itself first. */
@@ -36,7 +36,7 @@ export interface HandshakeOptions {
   /** Set if the other server is a replica that has lost the same master. It must confirm that its dataset has reached this position. */
   readonly catchUp?: { readonly term: string; readonly offset: number };
   /** The replica can receive the stream interleaved with a snapshot (interleaving.ts). */
-  readonly takesInterleaved?: boolean;
+  readonly supportsInterleaving?: boolean;
 }
 
 /** The server at the address of a cluster replica's master: that master, another node of the cluster, or an unknown one. */
@@ -55,7 +55,7 @@ export interface GroupIntroduction {
 
 /** How a replica finds out whether its master has its data (see the data-loss guard). */
 export interface MasterCheck {
-  readonly question: string;
+  readonly query: string;
   /**
    * Returns the reason against this master, or null.
    * @param report null if the master reports nothing
@@ -66,7 +66,7 @@ export interface MasterCheck {
 }
 
 /** How a member of a durable group finds out whether it must rewind before PSYNC (rewind/). */
-export interface HistoryQuestion {
+export interface HistoryQuery {
   readonly memberId: string;
   /** Handles the reply of a master that has passed all other checks. Returns true if this attempt is to end. */
   readonly postponesSync: (reply: string) => boolean;
@@ -100,7 +100,7 @@ export type HandshakeStep =
 const WAIT: HandshakeStep = { kind: 'wait' };
 
 /** Errors in reply to PING after which the handshake continues, because AUTH follows. */
-const PING_ERRORS_TO_GO_ON = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
+const TOLERATED_PING_ERRORS = ['-NOAUTH', '-NOPERM', '-ERR operation not permitted'];
 
 /** Only a master of version 6 reads `shared-marks`. */
 const CAPABILITIES = ['eof', 'psync2', ALL_DIALECTS_CAPABILITY, 'shared-marks'];
@@ -145,7 +145,7 @@ export class Handshake {
 
   constructor(
     private readonly options: HandshakeOptions,
-    private readonly remark: (remark: LogMessage) => void,
+    private readonly log: (log: LogMessage) => void,
   ) {}
 
   /**
@@ -154,7 +154,7 @@ export class Handshake {
    */
   start(): HandshakeStep {
     const { group, catchUp, user } = this.options;
-    if (group !== null || catchUp !== undefined || user === `${OWN_USER_PREFIX}replica`)
+    if (group !== null || catchUp !== undefined || user === `${INTERNAL_USER_PREFIX}replica`)
       return this.authenticateAndConfigure();
     return { kind: 'send', commands: [['PING']] };
   }
@@ -203,12 +203,12 @@ export class Handshake {
   }
 
   /** PSYNC has been sent, and its reply has not arrived. */
-  get hasAskedToSync(): boolean {
+  get hasSentPsync(): boolean {
     return this.expected[0] === 'psync';
   }
 
   private receivePong(line: string): HandshakeStep {
-    if (!line.startsWith('+') && !PING_ERRORS_TO_GO_ON.some((start) => line.startsWith(start))) {
+    if (!line.startsWith('+') && !TOLERATED_PING_ERRORS.some((start) => line.startsWith(start))) {
       return this.giveUp(`Error reply to PING from master: '${line}'`);
     }
     this.notice('Master replied to PING, replication can continue...');
@@ -228,21 +228,21 @@ export class Handshake {
     add('listening-port', ['REPLCONF', 'listening-port', String(listeningPort)]);
     if (announcedAddress !== null) add('ip-address', ['REPLCONF', 'ip-address', announcedAddress]);
     const capabilities =
-      this.options.takesInterleaved === true ? [...CAPABILITIES, INTERLEAVING_CAPABILITY] : CAPABILITIES;
+      this.options.supportsInterleaving === true ? [...CAPABILITIES, INTERLEAVING_CAPABILITY] : CAPABILITIES;
     // Redis accepts the capabilities before it rejects the version.
     add('capa', ['REPLCONF', ...capabilities.flatMap((name) => ['capa', name]), 'version', VALKEY_VERSION]);
-    if (this.options.judgeNode !== undefined)
+    if (this.options.identifyNode !== undefined)
       add('node', ['REPLCONF', 'node-id', this.options.nodeId?.() ?? '?']);
     if (group !== null) add('group', ['REPLCONF', 'group-member', group.text]);
     if (history) add('history', ['REPLCONF', 'history', history.memberId]);
-    if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.question]);
+    if (check !== null) add('origin', ['REPLCONF', 'dataset-origin', check.query]);
     if (catchUp !== undefined) add('catch-up', ['REPLCONF', 'catch-up', `${catchUp.term} ${catchUp.offset}`]);
     return { kind: 'send', commands };
   }
 
   /** An unknown node is refused only just before PSYNC. The replies up to there may show that it is the master without its data. */
   private receiveNodeId(id: string | null): HandshakeStep {
-    this.identity = id === null ? 'untold' : (this.options.judgeNode?.(id) ?? 'master');
+    this.identity = id === null ? 'untold' : (this.options.identifyNode?.(id) ?? 'master');
     return this.identity === 'other-member' ? this.giveUp(OTHER_NODE) : this.proceed();
   }
 
@@ -262,14 +262,14 @@ export class Handshake {
   private receiveOrigin(line: string): HandshakeStep {
     const report = line.startsWith(ORIGIN_REPLY) ? parseReport(line.slice(ORIGIN_REPLY.length)) : null;
     this.needsInfo = report === null;
-    return report === null ? this.proceed() : this.judge(report);
+    return report === null ? this.proceed() : this.checkReport(report);
   }
 
   /** An ACL may deny INFO. The check then has only the reply to PSYNC. */
   private receiveInfo(line: string): HandshakeStep {
     if (this.info === null) {
       const leftBytes = line.startsWith('$') ? parseSafeInteger(line.slice(1)) : NaN;
-      if (!(leftBytes > 0 && leftBytes <= MAX_INFO_BYTES)) return this.judge(null);
+      if (!(leftBytes > 0 && leftBytes <= MAX_INFO_BYTES)) return this.checkReport(null);
       this.info = { text: '', leftBytes };
       return WAIT;
     }
@@ -279,10 +279,10 @@ export class Handshake {
     const fields = infoFields(this.info.text);
     if (fields.get('loading') === '1')
       return this.giveUp('Master is not ready: it is loading its data', 'notice');
-    return this.judge(reportInInfo(fields));
+    return this.checkReport(reportInInfo(fields));
   }
 
-  private judge(report: MasterReport | null): HandshakeStep {
+  private checkReport(report: MasterReport | null): HandshakeStep {
     return this.proceedUnless(this.options.check?.refusal(report) ?? null);
   }
 
@@ -340,7 +340,7 @@ export class Handshake {
     if (line.startsWith('-ERR')) {
       this.notice(`Master does not support PSYNC or is in error state (reply: ${line})`);
     } else {
-      this.remark({ level: 'warning', text: `Unexpected reply to PSYNC from master: ${line}` });
+      this.log({ level: 'warning', text: `Unexpected reply to PSYNC from master: ${line}` });
     }
     this.expected = [];
     return { kind: 'legacy' };
@@ -367,19 +367,19 @@ export class Handshake {
     // A replica that asked for a full resynchronisation has no dataset to continue with.
     if (this.options.resumeFrom === null) return this.giveUp('Master replied +CONTINUE to a full request.');
     this.expected = [];
-    const blank = line.indexOf(' ');
-    const rest = blank === -1 ? '' : line.slice(blank + 1);
+    const spaceIndex = line.indexOf(' ');
+    const rest = spaceIndex === -1 ? '' : line.slice(spaceIndex + 1);
     const replid = rest === '' ? null : parseReplicationId(rest);
     if (rest !== '' && replid === null) return this.giveUp('Master replied with wrong +CONTINUE syntax.');
     return { kind: 'continue', replid };
   }
 
   private notice(text: string): void {
-    this.remark({ level: 'notice', text });
+    this.log({ level: 'notice', text });
   }
 
   private giveUp(reason: string, level: LogMessage['level'] = 'warning'): HandshakeStep {
-    this.remark({ level, text: reason });
+    this.log({ level, text: reason });
     return { kind: 'give-up', reason };
   }
 }

@@ -11,7 +11,7 @@ import { earliestFieldMs, expireEarliest, hasExpiringFields } from '../../data/v
 /** The maximum number of keys and fields that are checked per database and tick, so that a tick is short. */
 const CHECKS_PER_TICK = 5000;
 /** Each recorded key is checked at least this often, so a deleted one is forgotten after this time at the latest. */
-const LONGEST_WAIT_MS = 60_000;
+const MAX_CHECK_INTERVAL_MS = 60_000;
 
 /** The recorded keys of a database, each with the time of its next check. */
 class LocalKeys {
@@ -55,7 +55,7 @@ export class LocalExpiry {
   setActive(isActive: boolean): void {
     const { keyspace } = this.server;
     if (isActive) {
-      keyspace.onLocalExpiry = this.note;
+      keyspace.onLocalExpiry = this.recordKey;
     } else {
       keyspace.onLocalExpiry = null;
       this.keys.clear();
@@ -74,17 +74,17 @@ export class LocalExpiry {
         else if (hasExpiringFields(entry)) checks -= expireEarliest(entry, checks);
         const nextMs = Math.min(entry.expiresAtMs ?? NEVER, earliestFieldMs(entry));
         if (nextMs === NEVER) keys.forget(key);
-        else keys.schedule(key, Math.min(nextMs, nowMs + LONGEST_WAIT_MS));
+        else keys.schedule(key, Math.min(nextMs, nowMs + MAX_CHECK_INTERVAL_MS));
       }
     }
   }
 
-  private readonly note = (database: Database, key: string, atMs: number): void => {
+  private readonly recordKey = (database: Database, key: string, atMs: number): void => {
     const keys = this.keys.get(database) ?? new LocalKeys();
     this.keys.set(database, keys);
     keys.schedule(
       key,
-      Math.max(0, Math.min(atMs, keys.timeOf(key), database.keyspace.nowMs + LONGEST_WAIT_MS)),
+      Math.max(0, Math.min(atMs, keys.timeOf(key), database.keyspace.nowMs + MAX_CHECK_INTERVAL_MS)),
     );
   };
 }

@@ -6,7 +6,7 @@
  * handshake, snapshot-transfer.ts receives the snapshot, and the owner keeps replication ids and offsets. No bytes from a master can crash
  * the process, or corrupt the old dataset before the new one is complete.
  */
-import type { CatchUpSource } from '../../failover/durable/steps.js';
+import type { CatchUpSource } from '../../failover/durable/machine-types.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import type { Connection } from '../../base/platform/platform.js';
 import {
@@ -17,10 +17,10 @@ import {
 import { encodeCommands } from '../../base/resp/command-writer.js';
 import type { Server } from '../../engine/server/server.js';
 import type { Offset, ReplicationId } from '../identity.js';
-import type { PayloadFrame } from '../../base/resp/payload-framing.js';
+import type { PayloadFrame } from '../../base/resp/snapshot-framing.js';
 import type { Rewind } from '../rewind/rewind.js';
 import { Acknowledger, type AcknowledgingMember } from './acknowledger.js';
-import { Attempts } from './attempts.js';
+import { ConnectionAttempts } from './connection-attempts.js';
 import { Handshake, type HandshakeOptions, type HandshakeStep } from './handshake.js';
 import { isObserved } from './batch-rank.js';
 import { LinkHandler } from './link-handler.js';
@@ -31,7 +31,7 @@ import type { StreamApplier, StreamPacer } from './stream-applier.js';
 import type { SpoolDisk } from './stream-spool.js';
 
 /** The peer is not a Redis server if a line of the handshake is longer than this. */
-const LINE_LIMIT_BYTES = 64 * 1024;
+const MAX_LINE_BYTES = 64 * 1024;
 const LF = 10;
 /**
  * The silence after which a handshake or a transfer is considered dead. A master sends at least a newline each second before a snapshot,
@@ -58,7 +58,7 @@ export interface LinkOwner {
    * The master has replied to PSYNC; the link has not acted on the reply yet.
    * @returns false when the link has been closed in the meantime
    */
-  onAnswered(accepted: boolean): boolean;
+  onPsyncReply(accepted: boolean): boolean;
   /** The master continues the stream. `replid` is null if the reply had no replication id. */
   onContinue(replid: ReplicationId | null, connection: Connection): StreamApplier;
   /** A snapshot begins. */
@@ -70,7 +70,7 @@ export interface LinkOwner {
 }
 
 /** Why the replica cannot follow a master that it reaches. */
-export interface LinkProblem {
+export interface LinkError {
   readonly kind: 'snapshot-refused' | 'command-failed';
   readonly reason: string;
 }
@@ -79,14 +79,14 @@ export class MasterLink {
   /** The stream has worked, and now the master's port refuses connections. A dying process may still accept one, and then closes it. */
   isRefused = false;
   private state: LinkState = { kind: 'waiting', timer: null };
-  private readonly attempts: Attempts;
+  private readonly attempts: ConnectionAttempts;
   /** The spool has failed, so the next snapshot is requested without the interleaved stream, which needs no spool on disk. */
   private hasSpoolFailed = false;
-  private lastProblem: LinkProblem | null = null;
+  private lastError: LinkError | null = null;
   private readonly acknowledger = new Acknowledger();
   /** The replica to which the current attempt connects instead of the master, and the one for the next attempt. */
-  private detour: CatchUpSource | null = null;
-  private nextDetour: CatchUpSource | null = null;
+  private activeCatchUp: CatchUpSource | null = null;
+  private pendingCatchUp: CatchUpSource | null = null;
   private lastIoMs: number;
   private lastDataMs = -Infinity;
 
@@ -98,7 +98,7 @@ export class MasterLink {
     /** Since when the stream has been down; 0 while it is up, and if it never was. */
     private downSinceMs: number,
   ) {
-    this.attempts = new Attempts(server.log);
+    this.attempts = new ConnectionAttempts(server.log);
     this.lastIoMs = server.steadyNowMs;
   }
 
@@ -110,16 +110,16 @@ export class MasterLink {
 
   /** The master's stream is up. */
   get isUp(): boolean {
-    return this.state.kind === 'connected' && this.detour === null;
+    return this.state.kind === 'connected' && this.activeCatchUp === null;
   }
 
   /** The replica to which the present connection leads; see {@link catchUp}. */
   get catchUpSource(): CatchUpSource | null {
-    return this.detour;
+    return this.activeCatchUp;
   }
 
   get isCatchingUp(): boolean {
-    return this.detour !== null;
+    return this.activeCatchUp !== null;
   }
 
   /** Applies the stream; null while the link is down. */
@@ -133,8 +133,8 @@ export class MasterLink {
   }
 
   /** Why the replica cannot follow its master; null when the stream has been up since the last error. */
-  get problem(): LinkProblem | null {
-    return this.lastProblem;
+  get problem(): LinkError | null {
+    return this.lastError;
   }
 
   /** When bytes last arrived from the master. */
@@ -180,12 +180,12 @@ export class MasterLink {
    * breaks no election promise.
    */
   catchUp(source: CatchUpSource): void {
-    if (this.isCatchingUp || this.stateName === 'sync' || this.lastProblem !== null) return;
+    if (this.isCatchingUp || this.stateName === 'sync' || this.lastError !== null) return;
     const { host, port } = source.address;
     this.server.log.notice(
       `The replica ${host}:${port} has later writes, and has not taken over. Copying them.`,
     );
-    this.nextDetour = source;
+    this.pendingCatchUp = source;
     this.disconnect(null);
     this.retryNow();
   }
@@ -194,7 +194,7 @@ export class MasterLink {
   stop(reason: string): void {
     const { state } = this;
     if (state.kind !== 'connected') return;
-    this.lastProblem = { kind: 'command-failed', reason };
+    this.lastError = { kind: 'command-failed', reason };
     this.leave(state);
   }
 
@@ -218,15 +218,15 @@ export class MasterLink {
   onMasterAlive(): void {
     this.dropSilentAttempt();
     // The backoff after a link error is not shortened.
-    if (this.lastProblem === null) this.retryNow();
+    if (this.lastError === null) this.retryNow();
   }
 
   /** The master may be about to accept this replica, so the quick retries start again. */
-  hurry(): void {
+  shortenBackoff(): void {
     const { state } = this;
-    if (state.kind !== 'waiting' || this.lastProblem !== null || this.attempts.areQuick) return;
+    if (state.kind !== 'waiting' || this.lastError !== null || this.attempts.areQuick) return;
     state.timer?.cancel();
-    const timer = this.server.platform.timers.after(this.attempts.quicken(), () => this.retry());
+    const timer = this.server.platform.timers.after(this.attempts.resetBackoff(), () => this.retry());
     this.state = { kind: 'waiting', timer };
   }
 
@@ -311,12 +311,12 @@ export class MasterLink {
     // The end of the rewind or the save calls `retryNow`.
     if (this.owner.rewind.holdsLink || this.owner.isSavingDataset) return;
     this.lastIoMs = server.steadyClock.nowMs();
-    this.detour = this.nextDetour;
-    this.nextDetour = null;
+    this.activeCatchUp = this.pendingCatchUp;
+    this.pendingCatchUp = null;
     const handler = new LinkHandler(this);
     const sourceAddress = server.config.values['bind-source-addr'];
     const connection = server.tls.replicationNetwork.connect(
-      this.detour?.address ?? { host: this.host, port: this.port },
+      this.activeCatchUp?.address ?? { host: this.host, port: this.port },
       sourceAddress === '' ? { writesDirectly: true } : { sourceAddress, writesDirectly: true },
       handler,
     );
@@ -332,13 +332,13 @@ export class MasterLink {
     const handshake = new Handshake(
       {
         ...this.owner.handshakeOptions(connection.localAddress),
-        takesInterleaved: !this.hasSpoolFailed && !this.isCatchingUp,
+        supportsInterleaving: !this.hasSpoolFailed && !this.isCatchingUp,
       },
       ({ level, text }) =>
         level === 'warning' ? this.attempts.logWarning(text) : this.attempts.logNotice(text),
     );
     this.state = { kind: 'handshake', connection, handshake, line: '' };
-    this.takeStep(handshake.start(), handshake, connection);
+    this.performStep(handshake.start(), handshake, connection);
   }
 
   /** @internal */
@@ -356,7 +356,8 @@ export class MasterLink {
         if (state.connection !== connection) return;
         if (state.draining === null) state.applier.feed(chunk);
         else state.draining.spool.push(chunk);
-        if (this.detour !== null && state.applier.appliedOffset >= this.detour.offset) this.disconnect(null);
+        if (this.activeCatchUp !== null && state.applier.appliedOffset >= this.activeCatchUp.offset)
+          this.disconnect(null);
         return;
       case 'waiting':
       case 'connecting':
@@ -373,13 +374,13 @@ export class MasterLink {
       case 'connecting':
         if (state.connection === connection) {
           this.disconnect(`Error condition on socket for SYNC: ${describe(error)}`);
-          if (isMaster && (isConnectionRefused(error) || isConnectionReset(error))) this.noteRefused();
+          if (isMaster && (isConnectionRefused(error) || isConnectionReset(error))) this.markRefused();
         }
         return;
       case 'handshake':
         if (state.connection === connection) {
           this.disconnect(`Master did not respond to command during SYNC handshake: ${describe(error)}`);
-          if (isMaster) this.noteRefused();
+          if (isMaster) this.markRefused();
         }
         return;
       case 'transfer':
@@ -403,7 +404,7 @@ export class MasterLink {
     }
   }
 
-  private noteRefused(): void {
+  private markRefused(): void {
     if (this.isRefused || this.lastDataMs === -Infinity) return;
     this.isRefused = true;
     this.server.beginTurn();
@@ -416,7 +417,7 @@ export class MasterLink {
     while (this.state === state) {
       const end = chunk.indexOf(LF, position);
       state.line += chunk.latin1Slice(position, end === -1 ? chunk.length : end);
-      if (state.line.length > LINE_LIMIT_BYTES) {
+      if (state.line.length > MAX_LINE_BYTES) {
         this.disconnect(`Bad protocol from MASTER: ${state.line.slice(0, 64)}`);
         return;
       }
@@ -424,13 +425,13 @@ export class MasterLink {
       position = end + 1;
       const line = state.line.endsWith('\r') ? state.line.slice(0, -1) : state.line;
       state.line = '';
-      this.takeStep(state.handshake.receive(line), state.handshake, state.connection);
+      this.performStep(state.handshake.receive(line), state.handshake, state.connection);
     }
     // The chunk may contain the beginning of the payload or of the stream after the last line of the handshake.
     if (position < chunk.length) this.onData(state.connection, chunk.subarray(position));
   }
 
-  private takeStep(step: HandshakeStep, handshake: Handshake, connection: Connection): void {
+  private performStep(step: HandshakeStep, handshake: Handshake, connection: Connection): void {
     switch (step.kind) {
       case 'wait':
         return;
@@ -438,20 +439,20 @@ export class MasterLink {
         connection.write(encodeCommands(step.commands));
         return;
       case 'give-up':
-        if (!handshake.hasAskedToSync || this.owner.onAnswered(false)) this.disconnect(null);
+        if (!handshake.hasSentPsync || this.owner.onPsyncReply(false)) this.disconnect(null);
         return;
       case 'continue':
-        if (!this.owner.onAnswered(true)) return;
+        if (!this.owner.onPsyncReply(true)) return;
         this.attempts.logNotice('Successful partial resynchronization with master.');
         this.startStream(connection, this.owner.onContinue(step.replid, connection), true);
         this.attempts.logNotice('MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.');
         return;
       case 'full':
-        if (!this.owner.onAnswered(true)) return;
+        if (!this.owner.onPsyncReply(true)) return;
         this.beginTransfer(connection, { replid: step.replid, offset: step.offset }, step.isInterleaved);
         return;
       case 'legacy':
-        if (!this.owner.onAnswered(false)) return;
+        if (!this.owner.onPsyncReply(false)) return;
         this.attempts.logNotice('Retrying with SYNC...');
         connection.write(LEGACY_SYNC);
         this.beginTransfer(connection, null, false);
@@ -481,7 +482,7 @@ export class MasterLink {
   }
 
   private refuseSnapshot(reason: string): void {
-    this.lastProblem = { kind: 'snapshot-refused', reason };
+    this.lastError = { kind: 'snapshot-refused', reason };
     this.disconnect(`The snapshot of the master cannot be loaded: ${reason}`);
   }
 
@@ -523,8 +524,8 @@ export class MasterLink {
     };
     this.state = state;
     applier.pacer = this.pacerOf(state);
-    this.attempts.noteSuccess();
-    this.lastProblem = null;
+    this.attempts.recordSuccess();
+    this.lastError = null;
     if (this.isUp) this.downSinceMs = 0;
     this.acknowledge(null);
     return state;
@@ -558,8 +559,8 @@ export class MasterLink {
     if (this.state.kind !== 'waiting') return;
     this.owner.rewind.onAttemptFailed();
     // After a link error any failed transfer counts as refused, because a master may abort one that this replica could not load.
-    const isRefusal = state.kind === 'transfer' && this.lastProblem !== null;
-    const delayMs = state.kind === 'connected' ? 0 : this.attempts.noteFailure(isRefusal);
+    const isRefusal = state.kind === 'transfer' && this.lastError !== null;
+    const delayMs = state.kind === 'connected' ? 0 : this.attempts.recordFailure(isRefusal);
     if (delayMs === 0) {
       this.server.log.notice(`Reconnecting to MASTER ${this.host}:${this.port}`);
       this.connect();
@@ -573,7 +574,7 @@ export class MasterLink {
     this.lastDataMs = this.lastStreamMs;
     if (this.isUp) this.downSinceMs = this.server.steadyClock.nowMs();
     this.state = { kind: 'waiting', timer: null };
-    this.detour = null;
+    this.activeCatchUp = null;
     if (state.kind === 'connected') this.owner.onStreamLost(state.applier);
     release(state);
   }

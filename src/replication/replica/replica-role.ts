@@ -18,13 +18,13 @@ import type {
 import { isSameHistory as isSame, type GroupIntroduction, type HandshakeOptions } from './handshake.js';
 import type { History } from '../history.js';
 import { START, type Offset, type ReplicationId } from '../identity.js';
-import type { LastCopyGuard } from '../last-copy/last-copy-guard.js';
+import type { DataLossGuard } from '../data-loss-guard/data-loss-guard.js';
 import type { Rewind } from '../rewind/rewind.js';
 import type { AcknowledgingMember } from './acknowledger.js';
 import { MasterLink, type LinkOwner } from './master-link.js';
 import type { AnnouncedPosition, TransferProgress } from './snapshot-transfer.js';
 import type { Replicas } from '../master/replicas.js';
-import type { PayloadFrame } from '../../base/resp/payload-framing.js';
+import type { PayloadFrame } from '../../base/resp/snapshot-framing.js';
 import { StreamApplier, type StreamOwner } from './stream-applier.js';
 import type { SpoolDisk } from './stream-spool.js';
 
@@ -51,13 +51,13 @@ export interface ReplicaRoleContext {
   readonly beginLoad: BeginSnapshotLoad;
   readonly spoolDisk: SpoolDisk;
   readonly rewind: Rewind;
-  readonly lastCopy: LastCopyGuard;
+  readonly guard: DataLossGuard;
   /** The stored term of the master that has introduced itself last, if it is in a durable group. */
   readonly masterTerm: () => string | undefined;
   /** This server was the master until FAILOVER, and tells its new master to promote itself. */
-  readonly isHandingOver: () => boolean;
+  readonly isSwitchingOver: () => boolean;
   /** Called when the master has replied to PSYNC. Returns false when this server is a master again. */
-  readonly onAnswered: (accepted: boolean) => boolean;
+  readonly onPsyncReply: (accepted: boolean) => boolean;
   /** Opens the append-only log, if it is enabled, after dataset and offset have become those of the master. */
   readonly resumeLog: (received: SnapshotLoadResult['received']) => void;
   /** The dataset is that of the master now, after a full or a partial resynchronisation. */
@@ -71,7 +71,7 @@ export interface ReplicaRoleContext {
   /** This server as a member of a durable group; null without durable mode. */
   readonly group: (localHost: string) => GroupIntroduction | null;
   readonly acknowledging: () => AcknowledgingMember;
-  readonly judgeNode: HandshakeOptions['judgeNode'];
+  readonly identifyNode: HandshakeOptions['identifyNode'];
   readonly nodeId?: HandshakeOptions['nodeId'];
 }
 
@@ -100,12 +100,12 @@ export class ReplicaRole implements LinkOwner {
   }
 
   get isSavingDataset(): boolean {
-    return this.context.lastCopy.holdsLink;
+    return this.context.guard.holdsLink;
   }
 
   mayReplaceDataset(position: AnnouncedPosition): boolean {
-    const { lastCopy, masterTerm } = this.context;
-    return lastCopy.allowsReplacement({ ...position, term: this.link.catchUpSource?.term ?? masterTerm() });
+    const { guard, masterTerm } = this.context;
+    return guard.allowsReplacement({ ...position, term: this.link.catchUpSource?.term ?? masterTerm() });
   }
 
   /** From where the next role can resume the stream; null if it cannot. */
@@ -168,12 +168,12 @@ export class ReplicaRole implements LinkOwner {
   /** Closes the link to the master. The dataset and the history do not change. */
   close(): void {
     this.link.applier?.finish();
-    if (this.link.applier !== null) this.noteStreamEnd(this.link.applier);
+    if (this.link.applier !== null) this.recordStreamEnd(this.link.applier);
     this.link.close();
   }
 
   handshakeOptions(localHost: string): HandshakeOptions {
-    const { server, history, isHandingOver } = this.context;
+    const { server, history, isSwitchingOver } = this.context;
     const { values } = server.config;
     const common = {
       password: nullIfEmpty(values.masterauth),
@@ -190,11 +190,11 @@ export class ReplicaRole implements LinkOwner {
     return {
       ...common,
       group: this.context.group(localHost),
-      check: this.context.lastCopy.beginCheck(isHandingOver()),
-      history: isHandingOver() || this.needsSnapshot ? null : this.rewind.question(common.resumeFrom),
-      judgeNode: this.context.judgeNode,
+      check: this.context.guard.beginCheck(isSwitchingOver()),
+      history: isSwitchingOver() || this.needsSnapshot ? null : this.rewind.historyQuery(common.resumeFrom),
+      identifyNode: this.context.identifyNode,
       nodeId: this.context.nodeId,
-      failover: isHandingOver(),
+      failover: isSwitchingOver(),
     };
   }
 
@@ -202,8 +202,8 @@ export class ReplicaRole implements LinkOwner {
     return this.context.acknowledging();
   }
 
-  onAnswered(accepted: boolean): boolean {
-    return this.context.onAnswered(accepted);
+  onPsyncReply(accepted: boolean): boolean {
+    return this.context.onPsyncReply(accepted);
   }
 
   onContinue(replid: ReplicationId | null, connection: Connection): StreamApplier {
@@ -245,7 +245,7 @@ export class ReplicaRole implements LinkOwner {
     const { history, server, resumeLog } = this.context;
     history.adopt(position, START);
     history.term = result.term;
-    this.context.lastCopy.dataset.onReplaced();
+    this.context.guard.dataset.onReplaced();
     server.replicationOffset = history.offset;
     const databaseIndex = position === null ? 0 : result.streamDatabase;
     // The log begins with this position.
@@ -256,13 +256,13 @@ export class ReplicaRole implements LinkOwner {
 
   onStreamLost(applier: StreamApplier): void {
     this.context.server.log.notice('Caching the disconnected master state.');
-    this.noteStreamEnd(applier);
+    this.recordStreamEnd(applier);
   }
 
-  private noteStreamEnd({ databaseIndex }: StreamApplier): void {
+  private recordStreamEnd({ databaseIndex }: StreamApplier): void {
     this.resumePoint = { databaseIndex };
     this.context.history.stream.lastDatabase = databaseIndex;
-    this.context.lastCopy.onStreamEnded(this.link.lastStreamMs);
+    this.context.guard.onStreamEnded(this.link.lastStreamMs);
   }
 
   private applierAt(offset: Offset, databaseIndex: number, connection: Connection): StreamApplier {

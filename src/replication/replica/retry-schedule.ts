@@ -20,12 +20,12 @@ export function isRetryQuick(failures: number): boolean {
   return failures <= QUICK_ATTEMPTS;
 }
 
-const LONGEST_RETRY_MS = 60_000;
+const MAX_RETRY_MS = 60_000;
 
 /**
  * The delay after a snapshot that cannot be loaded. It doubles each time, because each attempt costs the master a snapshot.
  * @param refusals the number of such snapshots since the link was last up, at least 1
  */
 export function delayAfterRefusalMs(refusals: number): number {
-  return Math.min(SLOW_RETRY_MS * 2 ** (refusals - 1), LONGEST_RETRY_MS);
+  return Math.min(SLOW_RETRY_MS * 2 ** (refusals - 1), MAX_RETRY_MS);
 }

@@ -3,7 +3,7 @@
  * back when the snapshot has become the dataset. load-method.ts chooses between the implementations.
  */
 import type { ReceivedSnapshot } from '../../engine/persistence/aof/received-base.js';
-import type { PayloadFrame } from '../../base/resp/payload-framing.js';
+import type { PayloadFrame } from '../../base/resp/snapshot-framing.js';
 import type { Progress } from '../../engine/server/progress.js';
 
 /** The position in the stream as the snapshot contains it. */

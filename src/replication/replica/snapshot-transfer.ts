@@ -5,7 +5,7 @@
 import type { Connection } from '../../base/platform/platform.js';
 import type { Offset, ReplicationId } from '../identity.js';
 import { ChannelSplitter, type ChannelSink } from '../interleaving.js';
-import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../../base/resp/payload-framing.js';
+import { PayloadFraming, type PayloadFrame, type PayloadSink } from '../../base/resp/snapshot-framing.js';
 import type { SnapshotLoad, SnapshotLoadListener, SnapshotLoadResult } from './snapshot-load.js';
 import { StreamSpool, type SpoolDisk } from './stream-spool.js';
 

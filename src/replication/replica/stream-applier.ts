@@ -11,7 +11,7 @@ import type { Connection } from '../../base/platform/platform.js';
 import { Decoded } from '../../base/resp/request-decoder.js';
 import type { Request } from '../../base/resp/request.js';
 import { SharedBuffer } from '../../base/resp/shared-buffer.js';
-import { LONGEST_STRING_BYTES } from '../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../base/resp/string-limits.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { Pipeline } from '../../engine/server/dispatch/pipeline.js';
 import {
@@ -84,7 +84,7 @@ export class StreamApplier {
     this.received = start.offset;
     this.client = server.clients.createInternal('master', connection);
     this.client.database = server.keyspace.databases[start.databaseIndex] ?? server.keyspace.databases[0];
-    this.client.decoder.maxBulkBytes = LONGEST_STRING_BYTES;
+    this.client.decoder.maxBulkBytes = MAX_STRING_BYTES;
     this.client.decoder.trustsLengths = true;
     this.client.reply.isMuted = true;
     this.client.onResume = () => this.resume();
@@ -127,7 +127,7 @@ export class StreamApplier {
   }
 
   /** Only the missing bytes of a command or a transaction keep it from being applied. */
-  get awaitsRest(): boolean {
+  get awaitsMoreBytes(): boolean {
     return this.received > this.applied && !this.isWaiting;
   }
 
@@ -146,7 +146,7 @@ export class StreamApplier {
     const { server, client } = this;
     const isIdle = this.received === this.applied && !this.isWaiting && server.propagation.isEmpty;
     if (!isIdle || !this.unpersisted.isDiskWritable || this.pacer?.mayDefer() !== true) return 0;
-    const bytes = this.deferred.take(chunk, this.applied);
+    const bytes = this.deferred.accept(chunk, this.applied);
     if (bytes === 0) return 0;
     this.startOffset = advance(this.startOffset, bytes);
     this.received = this.applied = advance(this.applied, bytes);
@@ -171,7 +171,7 @@ export class StreamApplier {
     server.statistics.totalNetReplicationInputBytes += chunk.length;
     client.lastInteractionMs = server.steadyNowMs;
     const appliedBefore = this.applied;
-    server.stalls.noteBytes(this.received - this.applied);
+    server.stalls.recordBulkBytes(this.received - this.applied);
     client.decoder.feed(chunk);
     const isHeld = this.holdInput(chunk.length);
     // CLIENT PAUSE also stops the stream from changing the dataset. The bytes are kept until the end of the pause.
@@ -232,7 +232,7 @@ export class StreamApplier {
     const expiryModeForClients = keyspace.expiryMode;
     // The master's commands must see expired keys until its DEL arrives, because the master decides when a key expires.
     keyspace.expiryMode = 'see';
-    const pipeline = Pipeline.take();
+    const pipeline = Pipeline.acquire();
     server.stalls.setReplaying(true);
     while (!this.closed && !server.suspension.isActive && !server.longArguments.isReadingFor(client)) {
       if (watch.failure !== null) break;

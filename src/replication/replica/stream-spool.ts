@@ -60,7 +60,7 @@ export class StreamSpool {
   private filling: Buffer | null = null;
   private filledBytes = 0;
   private sizeBytes = 0;
-  private mostBytes = Infinity;
+  private maxBytes = Infinity;
   private keptBytes = 0;
   private timer: Timer | null = null;
   private busyReader: SpoolReader | null = null;
@@ -90,7 +90,7 @@ export class StreamSpool {
   /** Delivers all bytes to the reader, also those that are pushed meanwhile. Starts immediately. */
   drain(reader: SpoolReader): void {
     if (this.isClosed) return reader.onEmpty();
-    this.mostBytes = 2 * this.sizeBytes + this.knobs.spoolGrowthBytes;
+    this.maxBytes = 2 * this.sizeBytes + this.knobs.spoolGrowthBytes;
     this.readOn(reader);
   }
 
@@ -143,7 +143,7 @@ export class StreamSpool {
     } else {
       this.pieces.shift();
       this.keptBytes -= this.knobs.spoolBlockBytes;
-      this.give(piece, reader);
+      this.deliver(piece, reader);
       timers.endOfTurn(() => this.readOn(reader));
     }
   }
@@ -167,11 +167,11 @@ export class StreamSpool {
         // The next block is read while this one is applied.
         this.readOn(reader);
       }
-      this.give(bytes, reader);
+      this.deliver(bytes, reader);
     });
   }
 
-  private give(bytes: Buffer, reader: SpoolReader): void {
+  private deliver(bytes: Buffer, reader: SpoolReader): void {
     this.sizeBytes -= bytes.length;
     reader.onBytes(bytes);
     this.updateBackpressure();
@@ -186,7 +186,7 @@ export class StreamSpool {
   }
 
   private updateBackpressure(): void {
-    const isBehind = this.sizeBytes > this.mostBytes;
+    const isBehind = this.sizeBytes > this.maxBytes;
     if (isBehind === this.isBehind || this.isClosed) return;
     this.isBehind = isBehind;
     this.listener.onBackpressure();

@@ -1,6 +1,6 @@
 /** The master's side of a rewind: its reply to REPLCONF HISTORY (failover/durable/history-offer.ts). */
 import { HistoryOffer } from '../../failover/durable/history-offer.js';
-import { RESPONSE_MS, STALL_MS } from '../../failover/durable/times.js';
+import { RESPONSE_TIMEOUT_MS, STALL_MS } from '../../failover/durable/timeouts.js';
 import { LOADING } from '../../engine/persistence/loading.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { Replication } from '../replication.js';
@@ -20,14 +20,14 @@ export function offerHistory(
   const ageMs = server.platform.clock.monotonicMs() - start.atMs;
   const isConfirmed = acknowledged.hasReached(start.offset + 1);
   // The rewinding server may have synced the writes that it drops, so this master's AOF gets the time for its next fsync first.
-  const isSpare = isConfirmed && ((aof.syncedOffset ?? Infinity) >= start.offset || ageMs >= STALL_MS);
+  const mayDropAll = isConfirmed && ((aof.syncedOffset ?? Infinity) >= start.offset || ageMs >= STALL_MS);
   const expectsOthers =
     isConfirmed || group.awaitsWitness || group.connectedMembers >= record.acknowledgements;
   const offer = new HistoryOffer({
     group: record.group,
     term: record.term,
-    keptOffset: isSpare ? 0 : history.stream.beforeHeartbeats(start.offset),
-    isSettling: !isSpare && ageMs < (expectsOthers ? STALL_MS : RESPONSE_MS),
+    keptOffset: mayDropAll ? 0 : history.stream.beforeHeartbeats(start.offset),
+    isSettling: !mayDropAll && ageMs < (expectsOthers ? STALL_MS : RESPONSE_TIMEOUT_MS),
     isAway: isConfirmed && [record, committed].every((each) => each?.away.some((id) => id === memberId)),
     ranges: history.resumableRanges(),
   });

@@ -6,14 +6,14 @@
  * From the truncation to the end of the load the server reports to candidates that it is loading, so that none mistakes it for a server
  * without their writes.
  */
-import { HistoryOffer, type Mark } from '../../failover/durable/history-offer.js';
-import type { LoadedDataset } from '../../failover/durable/steps.js';
+import { HistoryOffer, type PositionMark } from '../../failover/durable/history-offer.js';
+import type { LoadedDataset } from '../../failover/durable/machine-types.js';
 import type { StreamPosition } from '../../engine/persistence/snapshot/snapshot-frame.js';
 import type { DurableGroup } from '../group/durable-group.js';
 import { discardDataset, type SnapshotLoadContext } from '../replica/dataset-replacement.js';
-import type { HistoryQuestion } from '../replica/handshake.js';
-import { StartInquiry } from './start-inquiry.js';
-import { describeCut, findWayBack, type Cut, type WayBack } from './way-back.js';
+import type { HistoryQuery } from '../replica/handshake.js';
+import { StartupRewind } from './startup-rewind.js';
+import { describeTruncation, planRewind, type Truncation, type RewindPlan } from './rewind-plan.js';
 
 export interface RewindContext extends SnapshotLoadContext {
   readonly group: () => DurableGroup;
@@ -23,7 +23,7 @@ export interface RewindContext extends SnapshotLoadContext {
    * The dataset is now that of the AOF.
    * @param position null if the AOF does not end with one
    */
-  readonly takePosition: (position: StreamPosition | null) => void;
+  readonly adoptPosition: (position: StreamPosition | null) => void;
   /** The link may connect again. */
   readonly onIdle: () => void;
 }
@@ -37,7 +37,7 @@ export class Rewind {
   readonly listeners: (() => void)[] = [];
   /** The last search, and the term of the master for which it was made. */
   private last: { readonly term: string; readonly mustWait: boolean } | null = null;
-  private placeAtStart: StreamPosition | null = null;
+  private positionAtStart: StreamPosition | null = null;
 
   constructor(private readonly context: RewindContext) {}
 
@@ -51,8 +51,8 @@ export class Rewind {
   }
 
   /** The last position of the log, while the server runs without having loaded it. */
-  get unloadedPlace(): StreamPosition | null {
-    return this.stage === 'unloaded' ? this.placeAtStart : null;
+  get unloadedPosition(): StreamPosition | null {
+    return this.stage === 'unloaded' ? this.positionAtStart : null;
   }
 
   /**
@@ -61,13 +61,13 @@ export class Rewind {
    */
   beforeLoad(done: (loads: boolean) => void): void {
     const { server, persistence } = this.context;
-    new StartInquiry(
+    new StartupRewind(
       server,
       persistence,
       () => this.announce(),
       (unloaded) => {
         if (unloaded !== null) this.stage = 'unloaded';
-        this.placeAtStart = unloaded;
+        this.positionAtStart = unloaded;
         done(unloaded === null);
       },
     ).run();
@@ -86,7 +86,7 @@ export class Rewind {
   onAttemptFailed(): void {
     if (this.stage !== 'unloaded') return;
     this.context.server.log.notice("The master's snapshot did not arrive. Loading the AOF.");
-    this.empty();
+    this.emptyDataset();
     this.load(null);
   }
 
@@ -98,7 +98,7 @@ export class Rewind {
   }
 
   /** The history query for a handshake; null if this server could not rewind anyway. */
-  question(position: Mark | null): HistoryQuestion | null {
+  historyQuery(position: PositionMark | null): HistoryQuery | null {
     if (!this.isPossible) return null;
     return {
       memberId: this.context.group().memberId,
@@ -117,7 +117,7 @@ export class Rewind {
     return isReadOnly && group.record !== null && !group.hasDiskProblem && persistence.aof.hasDataset;
   }
 
-  private isCalledFor(offer: HistoryOffer): boolean {
+  private isRequiredBy(offer: HistoryOffer): boolean {
     const { record, promised, history } = this.context.group();
     return this.isPossible && offer.isValidFor(record?.group, promised) && offer.supersedes(history.term);
   }
@@ -138,7 +138,7 @@ export class Rewind {
     const { server, persistence } = this.context;
     const { aof, loading } = persistence;
     const last = this.last?.term === offer.storedTerm ? this.last : null;
-    if (!this.isCalledFor(offer) || last?.mustWait === false) return false;
+    if (!this.isRequiredBy(offer) || last?.mustWait === false) return false;
     if (!this.isReady || (last !== null && offer.fields.isSettling)) return true;
     // Postpone an AOF rewrite, because its new base would contain the writes that must be dropped.
     aof.postponeRewrite();
@@ -146,53 +146,53 @@ export class Rewind {
     this.stage = 'searching';
     // No AOF rewrite begins while the server is loading.
     loading.begin(0, true);
-    aof.settle((problem) => {
+    aof.settle((error) => {
       const { increments } = aof.directory.manifest;
-      const { logPosition } = server;
-      const take = (way: WayBack): void => {
+      const { aofPosition } = server;
+      const applyPlan = (plan: RewindPlan): void => {
         server.beginTurn();
         const areFilesSame =
           !aof.rewrites.isRunning &&
           aof.directory.manifest.increments === increments &&
-          server.logPosition === logPosition;
-        if (areFilesSame && this.isCalledFor(offer) && this.isReady) this.take(offer, way);
+          server.aofPosition === aofPosition;
+        if (areFilesSame && this.isRequiredBy(offer) && this.isReady) this.applyPlan(offer, plan);
         else this.end();
       };
-      if (problem === null) findWayBack(server, aof, offer, take);
-      else take({ kind: 'barred', reason: problem });
+      if (error === null) planRewind(server, aof, offer, applyPlan);
+      else applyPlan({ kind: 'barred', reason: error });
     });
     return true;
   }
 
-  private take(offer: HistoryOffer, way: WayBack): void {
-    this.last = { term: offer.storedTerm, mustWait: way.kind === 'wait' };
-    if (way.kind === 'cut') return this.cut(way);
-    if ('reason' in way)
-      this.context.server.log.notice(`This server needs a full resynchronization: ${way.reason}.`);
+  private applyPlan(offer: HistoryOffer, plan: RewindPlan): void {
+    this.last = { term: offer.storedTerm, mustWait: plan.kind === 'wait' };
+    if (plan.kind === 'cut') return this.cut(plan);
+    if ('reason' in plan)
+      this.context.server.log.notice(`This server needs a full resynchronization: ${plan.reason}.`);
     this.end();
   }
 
-  private cut(cut: Cut): void {
+  private cut(cut: Truncation): void {
     const { server, persistence, leavePosition } = this.context;
     const { aof } = persistence;
     const { point, tail, changesData } = cut;
-    const resume = (problem: string | null): void => {
+    const resume = (error: string | null): void => {
       server.beginTurn();
-      if (problem !== null) server.log.warning(`The AOF cannot be truncated: ${problem}`);
+      if (error !== null) server.log.warning(`The AOF cannot be truncated: ${error}`);
       // The AOF that opens next considers this offset as written.
       server.replicationOffset = 0;
-      if (changesData) return this.load(point.position, problem === null);
+      if (changesData) return this.load(point.position, error === null);
       const finish = (): void => this.finish(point.position, datasetAt(point.position), true);
-      if (problem === null) aof.reopen(cut.end, finish);
+      if (error === null) aof.reopen(cut.end, finish);
       else finish();
     };
-    server.log.notice(describeCut(cut));
+    server.log.notice(describeTruncation(cut));
     this.announce();
     this.stage = 'cutting';
-    aof.close((problem) =>
-      server.platform.timers.endOfTurn(() => (problem === null ? tail.cutOff(resume) : resume(problem))),
+    aof.close((error) =>
+      server.platform.timers.endOfTurn(() => (error === null ? tail.cutOff(resume) : resume(error))),
     );
-    if (changesData) this.empty();
+    if (changesData) this.emptyDataset();
     else leavePosition();
   }
 
@@ -200,22 +200,22 @@ export class Rewind {
     for (const listener of this.listeners) listener();
   }
 
-  private empty(): void {
+  private emptyDataset(): void {
     const { persistence } = this.context;
     discardDataset(this.context);
-    persistence.snapshots.takeFunctions([]);
+    persistence.snapshots.installFunctions([]);
     persistence.loading.begin(0, false);
   }
 
   /** @param mark the position that the AOF must reach for this server to stay intact */
-  private load(mark: Mark | null, isDurable = true): void {
+  private load(mark: PositionMark | null, isDurable = true): void {
     const { server, persistence } = this.context;
     const { aof } = persistence;
     this.stage = 'loading';
-    aof.loadAtStart((problem, position) => {
-      if (problem !== null) server.log.warning(`The AOF cannot be reused: ${problem}`);
-      if (problem !== null && position === null) {
-        this.empty();
+    aof.loadAtStart((error, position) => {
+      if (error !== null) server.log.warning(`The AOF cannot be reused: ${error}`);
+      if (error !== null && position === null) {
+        this.emptyDataset();
         return this.end();
       }
       if (!isDurable) aof.rewrites.schedule();
@@ -226,9 +226,9 @@ export class Rewind {
   }
 
   private finish(position: StreamPosition | null, dataset: LoadedDataset | null, isIntact: boolean): void {
-    const { server, persistence, takePosition, group } = this.context;
+    const { server, persistence, adoptPosition, group } = this.context;
     server.beginTurn();
-    takePosition(position);
+    adoptPosition(position);
     // An AOF that could not be opened is created anew.
     persistence.aof.resume();
     group().onReloaded(dataset, isIntact);

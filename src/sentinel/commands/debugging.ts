@@ -3,7 +3,7 @@ import { isWord, toUpperAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { PERIOD_NAMES } from '../periods.js';
-import type { CrashMoment, Sentinel } from '../sentinel.js';
+import type { CrashPoint, Sentinel } from '../sentinel.js';
 import { subcommand, type SubcommandGroup } from './subcommand.js';
 
 export const debuggingSubcommands: SubcommandGroup = (sentinel) => [
@@ -41,14 +41,14 @@ function setPeriods({ reply }: Client, sentinel: Sentinel, args: readonly string
   reply.ok();
 }
 
-const CRASHES: readonly (readonly [name: string, moment: CrashMoment, effect: string])[] = [
+const CRASHES: readonly (readonly [name: string, moment: CrashPoint, effect: string])[] = [
   ['crash-after-election', 'election', 'after being successfully elected as failover leader'],
   ['crash-after-promotion', 'promotion', 'after promoting the selected replica to master'],
 ];
 
 /** The given flags replace the earlier ones. */
 function simulateFailure({ reply }: Client, sentinel: Sentinel, args: readonly string[]): void {
-  const moments = new Set<CrashMoment>();
+  const points = new Set<CrashPoint>();
   for (const arg of args) {
     if (isWord(arg, 'help')) {
       reply.arrayHeader(CRASHES.length);
@@ -60,11 +60,11 @@ function simulateFailure({ reply }: Client, sentinel: Sentinel, args: readonly s
       reply.error('ERR Unknown failure simulation specified');
       return;
     }
-    const [, moment, effect] = crash;
-    moments.add(moment);
+    const [, point, effect] = crash;
+    points.add(point);
     sentinel.log.warning(`Failure simulation: this Sentinel will crash ${effect}`);
   }
   sentinel.simulatedCrashes.clear();
-  for (const moment of moments) sentinel.simulatedCrashes.add(moment);
+  for (const point of points) sentinel.simulatedCrashes.add(point);
   reply.ok();
 }

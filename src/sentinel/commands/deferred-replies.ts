@@ -24,7 +24,7 @@ export class DeferredReplies {
   readonly #queues = new WeakMap<Client, Queue>();
 
   /** @param begin starts the work and calls back once with the outcome, synchronously or later */
-  answer<Outcome>(
+  replyWhenReady<Outcome>(
     client: Client,
     begin: (ready: (outcome: Outcome) => void) => void,
     write: (outcome: Outcome) => void,

@@ -1,6 +1,6 @@
 /** The subcommands of failovers: queries of other sentinels, and SENTINEL FAILOVER. */
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
-import type { OrderedMode } from '../../failover/election-steps.js';
+import type { ManualMode } from '../../failover/election-types.js';
 import { toNodeId } from '../../failover/identity.js';
 import { votesNeeded } from '../../failover/vote-count.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
@@ -8,27 +8,27 @@ import { parseInt64, parseSafeInteger } from '../../base/resp/numbers.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import type { CommandHandler } from '../../engine/server/dispatch/command.js';
 import { NOT_AN_INTEGER, wrongArgumentCount } from '../../engine/commands/error-texts.js';
-import { NO_CANDIDATE, type DownAnswer } from '../failover/down-queries.js';
+import { NO_CANDIDATE, type DownResponse } from '../failover/down-queries.js';
 import { refusalsOf } from '../failover/group-facts.js';
 import { ACCEPTED_LOSS, describeRefusals } from '../events.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 import { DeferredReplies } from './deferred-replies.js';
-import { promotionOverride } from '../history/overrides.js';
-import { answerWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
+import { promotionOverride } from '../history/override-hints.js';
+import { replyWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
 
 export const failoverSubcommands: SubcommandGroup = (sentinel) => [
-  subcommand('is-master-down-by-addr', questionHandler(sentinel)),
+  subcommand('is-master-down-by-addr', downQueryHandler(sentinel)),
   subcommand('standing', (client, request) => {
     const [, , host, port, runId] = request.texts();
     const master = sentinel.findMaster(host, parseSafeInteger(port));
-    if (master !== null) sentinel.protocol.takeAnnouncement(master, toNodeId(runId));
+    if (master !== null) sentinel.protocol.onAnnouncement(master, toNodeId(runId));
     client.reply.ok();
   }),
-  subcommand('stand-down', (client, request) => takeStandDown(client, sentinel, request.texts())),
+  subcommand('stand-down', (client, request) => handleStandDown(client, sentinel, request.texts())),
   subcommand(
     'failover',
-    withMaster(sentinel, (client, master, args) => orderFailover(client, sentinel, master, args)),
+    withMaster(sentinel, (client, master, args) => handleFailover(client, sentinel, master, args)),
   ),
 ];
 
@@ -54,46 +54,46 @@ function readSubject(client: Client, sentinel: Sentinel, args: string[]): Subjec
   return { master: sentinel.findMaster(host, port), epoch, sender };
 }
 
-function questionHandler(sentinel: Sentinel): CommandHandler {
+function downQueryHandler(sentinel: Sentinel): CommandHandler {
   const replies = new DeferredReplies();
-  return (client, request) => answerQuestion(client, sentinel, replies, request.texts());
+  return (client, request) => handleDownQuery(client, sentinel, replies, request.texts());
 }
 
-function answerQuestion(client: Client, sentinel: Sentinel, replies: DeferredReplies, args: string[]): void {
+function handleDownQuery(client: Client, sentinel: Sentinel, replies: DeferredReplies, args: string[]): void {
   const subject = readSubject(client, sentinel, args);
   if (subject === null) return;
   const { master, epoch, sender } = subject;
   // A sentinel that has moved to the former address of a peer queries itself there. Its vote must not count twice.
   if (master === null || sender === sentinel.myId) {
-    writeAnswer(client, { down: false, leader: null, epoch: NO_EPOCH });
+    writeResponse(client, { down: false, leader: null, epoch: NO_EPOCH });
     return;
   }
-  replies.answer<DownAnswer>(
+  replies.replyWhenReady<DownResponse>(
     client,
     (ready) =>
-      sentinel.downQueries.answer(master, epoch, sender === NO_CANDIDATE ? null : toNodeId(sender), ready),
-    (answer) => writeAnswer(client, answer),
+      sentinel.downQueries.respond(master, epoch, sender === NO_CANDIDATE ? null : toNodeId(sender), ready),
+    (response) => writeResponse(client, response),
   );
   sentinel.downQueries.prompt(master, sentinel.nowMs());
 }
 
-export function writeAnswer({ reply }: Client, { down, leader, epoch }: DownAnswer): void {
+export function writeResponse({ reply }: Client, { down, leader, epoch }: DownResponse): void {
   reply.arrayHeader(3);
   reply.integer(down ? 1 : 0);
   reply.bulk(leader ?? NO_CANDIDATE);
   reply.bigInteger(epoch);
 }
 
-function takeStandDown(client: Client, sentinel: Sentinel, args: string[]): void {
+function handleStandDown(client: Client, sentinel: Sentinel, args: string[]): void {
   const subject = readSubject(client, sentinel, args);
   if (subject === null) return;
   if (subject.master !== null) {
-    sentinel.protocol.takeStandDown(subject.master, toNodeId(subject.sender), subject.epoch);
+    sentinel.protocol.onStandDown(subject.master, toNodeId(subject.sender), subject.epoch);
   }
   client.reply.ok();
 }
 
-const MODES: ReadonlyMap<string, OrderedMode> = new Map([
+const MODES: ReadonlyMap<string, ManualMode> = new Map([
   ['coordinated', 'coordinated'],
   ['accept-loss', 'accepting-loss'],
 ]);
@@ -102,7 +102,7 @@ const MODES: ReadonlyMap<string, OrderedMode> = new Map([
  * The mode of SENTINEL FAILOVER without an option. A master that responds switches over, so that no write is lost. In a durable group that
  * needs the votes of other sentinels. Without them a replica takes over from the master, and no acknowledged write is lost either.
  */
-function usualMode(master: MonitoredMaster, hasGuards: boolean): OrderedMode {
+function defaultMode(master: MonitoredMaster, hasGuards: boolean): ManualMode {
   const { settings, peers, leadingTerm, suspected, link } = master;
   if (suspected) return 'forced';
   if (!master.isDurable) {
@@ -114,12 +114,12 @@ function usualMode(master: MonitoredMaster, hasGuards: boolean): OrderedMode {
   return reachable >= votesNeeded(peers.size + 1, settings.quorum) ? 'coordinated' : 'forced';
 }
 
-function orderFailover(client: Client, sentinel: Sentinel, master: MonitoredMaster, args: string[]): void {
+function handleFailover(client: Client, sentinel: Sentinel, master: MonitoredMaster, args: string[]): void {
   const { reply } = client;
   const { hasGuards } = sentinel;
   const mode =
     args.length === 3
-      ? usualMode(master, hasGuards)
+      ? defaultMode(master, hasGuards)
       : args.length === 4
         ? MODES.get(toLowerAscii(args[3]))
         : undefined;
@@ -144,17 +144,17 @@ function orderFailover(client: Client, sentinel: Sentinel, master: MonitoredMast
   }
   sentinel.log.notice(`Executing user requested FAILOVER of '${master.name}'`);
   if (acceptsLoss) sentinel.log.warning(`ACCEPT-LOSS: ${ACCEPTED_LOSS}`);
-  const answer = (problem: string | null): void => {
+  const response = (error: string | null): void => {
     const override = mode === 'planned' ? `. ${promotionOverride(master.name)}` : '';
-    if (problem !== null) reply.error(`ERR The master has not changed: ${problem}${override}`);
+    if (error !== null) reply.error(`ERR The master has not changed: ${error}${override}`);
     else if (acceptsLoss) reply.simple(`OK ${ACCEPTED_LOSS}`);
     else reply.ok();
   };
   // OK means that the master has changed, except where Redis's early reply is wanted.
   if (hasGuards && sentinel.simulatedCrashes.size === 0) {
-    answerWhenReady(client, (ready) => sentinel.failovers.order(master, mode, ready), answer);
+    replyWhenReady(client, (ready) => sentinel.failovers.requestFailover(master, mode, ready), response);
     return;
   }
-  sentinel.failovers.order(master, mode);
-  answer(null);
+  sentinel.failovers.requestFailover(master, mode);
+  response(null);
 }

@@ -117,9 +117,9 @@ function getSettings({ reply }: Client, sentinel: Settings, patterns: readonly s
 function setSettings(client: Client, sentinel: Settings, args: readonly string[], onSet: OnSet): void {
   const changes = new Map<Setting, string>();
   for (let i = 0; i < args.length; i += 2) {
-    const problem = checkPair(args[i], args[i + 1], changes);
-    if (problem !== null) {
-      client.reply.error(problem);
+    const error = checkPair(args[i], args[i + 1], changes);
+    if (error !== null) {
+      client.reply.error(error);
       return;
     }
   }

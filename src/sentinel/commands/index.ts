@@ -22,18 +22,18 @@ export function sentinelCommands(sentinel: Sentinel): CommandSpec[] {
     ...debuggingSubcommands(sentinel),
     proveSubcommand(sentinel),
   ];
-  return commandsAround(
+  return sentinelCommandTable(
     subcommands,
     () => [...sentinel.masters.keys()],
-    (hello, { user }) => sentinel.hellos.take(hello, { user }),
+    (hello, { user }) => sentinel.hellos.receive(hello, { user }),
   );
 }
 
 /** Builds a sentinel's commands from its subcommands. A `vedette serve` member has the same commands, with other subcommands. */
-export function commandsAround(
+export function sentinelCommandTable(
   subcommands: readonly CommandSpec[],
   masterNames: () => readonly string[],
-  takeHello: (payload: string, client: Client) => void,
+  onHello: (payload: string, client: Client) => void,
 ): CommandSpec[] {
   return [
     {
@@ -71,7 +71,7 @@ export function commandsAround(
           reply.error('ERR Only HELLO messages are accepted by Sentinel instances.');
           return;
         }
-        takeHello(request.text(2), client);
+        onHello(request.text(2), client);
         reply.integer(1);
       },
     },

@@ -1,17 +1,17 @@
 /** Subcommands that only show state. */
-import { answerWithChecks } from '../../engine/commands/failover-checks.js';
+import { replyWithChecks } from '../../engine/commands/failover-checks.js';
 import { writeHistory } from '../../engine/commands/failover-history.js';
 import { formatTerm } from '../../failover/durable/term.js';
 import { describeRefusal, type Ranking } from '../../failover/replica-ranking.js';
 import type { Client } from '../../engine/server/clients/client.js';
 import { majorityOf } from '../../failover/vote-count.js';
-import { describeOutlook, type DurableOutlook } from '../failover/durable-outlook.js';
-import { trialsFor } from '../failover/rehearsal.js';
+import { describeReadiness, type DurableReadiness } from '../failover/durable-readiness.js';
+import { dryRunsFor } from '../failover/failover-dry-run.js';
 import { announcedHost } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
-import { writeInstance, writeInstances } from './instance-maps.js';
-import { answerWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
+import { writeInstance, writeInstances } from './instance-fields.js';
+import { replyWhenReady, subcommand, withMaster, type SubcommandGroup } from './subcommand.js';
 
 export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
   const writeReplicas = withMaster(sentinel, ({ reply }, master) => {
@@ -41,23 +41,23 @@ export const inspectionSubcommands: SubcommandGroup = (sentinel) => {
     subcommand(
       'ckquorum',
       withMaster(sentinel, (client, master) =>
-        answerWhenReady<string | null>(
+        replyWhenReady<string | null>(
           client,
           (ready) => sentinel.store.check(ready),
-          (problem) => checkQuorum(client, sentinel, master, problem),
+          (error) => checkQuorum(client, sentinel, master, error),
         ),
       ),
     ),
     subcommand(
       'ckfailover',
       withMaster(sentinel, (client, master, args) =>
-        answerWithChecks(client, args.slice(3), trialsFor(sentinel, master)),
+        replyWithChecks(client, args.slice(3), dryRunsFor(sentinel, master)),
       ),
     ),
     subcommand(
       'ranking',
       withMaster(sentinel, (client, master) =>
-        writeRanking(client, sentinel.failovers.ranking(master), sentinel.failovers.outlook(master)),
+        writeRanking(client, sentinel.failovers.ranking(master), sentinel.failovers.readiness(master)),
       ),
     ),
     subcommand('info-cache', (client, request) => writeInfoCache(client, sentinel, request.texts(2))),
@@ -82,47 +82,47 @@ function checkQuorum(
   client: Client,
   sentinel: Sentinel,
   master: MonitoredMaster,
-  saveProblem: string | null,
+  saveError: string | null,
 ): void {
-  const outlook = sentinel.failovers.outlook(master);
+  const readiness = sentinel.failovers.readiness(master);
   const peers = [...master.peers.values()];
   // One sentinel can respond for two peers, and this one can have the address of a peer.
   const voters = peers.filter(({ suspected, process }) => !suspected && process?.id !== sentinel.processId);
-  const usable = (saveProblem === null ? 1 : 0) + new Set(voters.map(({ countedId }) => countedId)).size;
+  const usable = (saveError === null ? 1 : 0) + new Set(voters.map(({ countedId }) => countedId)).size;
   writeQuorumCheck(
     client,
     { usable, known: peers.length + 1, quorum: master.settings.quorum },
-    outlook,
-    saveProblem,
+    readiness,
+    saveError,
   );
 }
 
 export function writeQuorumCheck(
   { reply }: Client,
   { usable, known, quorum }: Readonly<Record<'usable' | 'known' | 'quorum', number>>,
-  outlook: DurableOutlook | null,
-  saveProblem: string | null = null,
+  readiness: DurableReadiness | null,
+  saveError: string | null = null,
 ): void {
   const majority = majorityOf(known);
-  const problems: string[] = [];
-  if (saveProblem !== null) {
-    problems.push(
-      `This Sentinel cannot save its configuration file (${saveProblem}): it can neither vote nor fail over`,
+  const errors: string[] = [];
+  if (saveError !== null) {
+    errors.push(
+      `This Sentinel cannot save its configuration file (${saveError}): it can neither vote nor fail over`,
     );
   }
   if (usable < quorum) {
-    problems.push('Not enough available Sentinels to reach the specified quorum for this master');
+    errors.push('Not enough available Sentinels to reach the specified quorum for this master');
   }
   if (usable < majority) {
-    problems.push('Not enough available Sentinels to reach the majority and authorize a failover');
+    errors.push('Not enough available Sentinels to reach the majority and authorize a failover');
   }
-  if (problems.length === 0) {
+  if (errors.length === 0) {
     const text = `${usable} usable Sentinels. Quorum and failover authorization can be reached`;
-    if (outlook === null) reply.simple(`OK ${text}`);
-    else if (outlook.isSafe) reply.simple(`OK ${text}. ${describeOutlook(outlook)}`);
-    else reply.error(`NOTSAFE ${text}. ${describeOutlook(outlook)}`);
+    if (readiness === null) reply.simple(`OK ${text}`);
+    else if (readiness.isSafe) reply.simple(`OK ${text}. ${describeReadiness(readiness)}`);
+    else reply.error(`NOTSAFE ${text}. ${describeReadiness(readiness)}`);
   } else {
-    reply.error(`NOQUORUM ${usable} usable Sentinels. ${problems.join('. ')}`);
+    reply.error(`NOQUORUM ${usable} usable Sentinels. ${errors.join('. ')}`);
   }
 }
 
@@ -130,7 +130,7 @@ export function writeQuorumCheck(
 export function writeRanking(
   { reply }: Client,
   { ranked, refused }: Ranking,
-  outlook: DurableOutlook | null,
+  readiness: DurableReadiness | null,
 ): void {
   const rows = [
     ...ranked.map((facts, index) => ({ facts, rank: index + 1, reason: '' })),
@@ -149,14 +149,14 @@ export function writeRanking(
       ['master-link-down-time', String(facts.masterLinkDownMs)],
       ['info-refresh', facts.infoAgeMs === null ? '-1' : String(Math.round(facts.infoAgeMs))],
     ];
-    if (outlook !== null) {
+    if (readiness !== null) {
       const term = facts.durable?.historyTerm ?? null;
       fields.push(
         ['durable-is-member', facts.durable?.isMember === true ? '1' : '0'],
         ['durable-history-term', term === null ? '' : formatTerm(term)],
         // The same for all replicas: whether one of them can take over with all acknowledged writes.
-        ['durable-failover', outlook.isSafe ? 'safe' : 'unsafe'],
-        ['durable-failover-remarks', outlook.remarks.join('; ')],
+        ['durable-failover', readiness.isSafe ? 'safe' : 'unsafe'],
+        ['durable-failover-remarks', readiness.remarks.join('; ')],
       );
     }
     reply.mapHeader(fields.length);
@@ -191,7 +191,7 @@ function writeScripts({ reply }: Client, sentinel: Sentinel): void {
     reply.mapHeader(5);
     reply.bulk('argv');
     reply.arrayHeader(argv.length);
-    for (const word of argv) reply.bulk(word);
+    for (const arg of argv) reply.bulk(arg);
     const fields: [string, string | number][] = [
       ['flags', running === null ? 'scheduled' : 'running'],
       ['pid', running?.pid ?? 0],

@@ -7,7 +7,7 @@ import { applySettings, defaultMasterSettings, type SetContext } from '../config
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Sentinel } from '../sentinel.js';
 import {
-  answerWhenReady,
+  replyWhenReady,
   okWhenSaved,
   SAVE_FAILED,
   subcommand,
@@ -39,18 +39,18 @@ function monitor(client: Client, sentinel: Sentinel, args: string[]): void {
   const [, , name, host, portText, quorumText] = args;
   const quorum = parseSafeInteger(quorumText);
   const port = parseSafeInteger(portText);
-  const problem = Number.isNaN(quorum)
+  const errorText = Number.isNaN(quorum)
     ? 'ERR Invalid quorum'
     : Number.isNaN(port)
       ? 'ERR Invalid port'
       : quorum <= 0
         ? 'ERR Quorum must be 1 or greater.'
         : null;
-  if (problem !== null) {
-    client.reply.error(problem);
+  if (errorText !== null) {
+    client.reply.error(errorText);
     return;
   }
-  answerWhenReady<string | null>(
+  replyWhenReady<string | null>(
     client,
     (ready) => {
       sentinel.resolver.resolve(addressOf(host, port), (address) => {
@@ -110,15 +110,15 @@ function setOptions(
     isExecutable: (path) => sentinel.platform.disk.statusSync(textFromBytes(path))?.isExecutable === true,
     scriptsDenied: sentinel.options.denyScriptsReconfig,
   };
-  const problem = applySettings(master.settings, args, context, ({ privacy }, words) => {
+  const errorText = applySettings(master.settings, args, context, ({ privacy }, values) => {
     if (privacy !== 'none') sentinel.links.reconnectServers(master);
-    sentinel.events.publish({ kind: 'setting-changed', master: master.reference, words });
+    sentinel.events.publish({ kind: 'setting-changed', master: master.reference, args: values });
   });
   sentinel.rulesChanged();
-  if (problem === null) {
+  if (errorText === null) {
     okWhenSaved(client, sentinel);
     return;
   }
   sentinel.store.save();
-  client.reply.error(problem);
+  client.reply.error(errorText);
 }

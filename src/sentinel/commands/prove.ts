@@ -13,7 +13,7 @@ export function proveSubcommand({ peerLogins }: Sentinel): CommandSpec {
     flags: ['admin', 'no_auth'],
     handler: ({ reply }, request) => {
       const [masterName, user, host, port, nonce] = request.texts(2);
-      const digests = peerLogins.answer({ masterName, user, host, port: Number(port), nonce });
+      const digests = peerLogins.respondToChallenge({ masterName, user, host, port: Number(port), nonce });
       if (digests === null) return reply.error('ERR This sentinel does not announce that address');
       reply.arrayHeader(digests.length);
       for (const digest of digests) reply.bulk(digest);

@@ -93,7 +93,7 @@ export function withMaster(
  * Replies when the outcome is known: immediately, or later. The client is blocked until then, so its replies stay in order.
  * @param begin starts the work and calls back once with the outcome
  */
-export function answerWhenReady<Outcome>(
+export function replyWhenReady<Outcome>(
   client: Client,
   begin: (ready: (outcome: Outcome) => void) => void,
   write: (outcome: Outcome) => void,
@@ -121,7 +121,7 @@ export function answerWhenReady<Outcome>(
 
 /** Saves the configuration, then replies OK or an error. */
 export function okWhenSaved(client: Client, sentinel: Sentinel): void {
-  answerWhenReady<boolean>(
+  replyWhenReady<boolean>(
     client,
     (ready) => sentinel.store.save(ready),
     (saved) => {

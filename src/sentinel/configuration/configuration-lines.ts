@@ -1,7 +1,7 @@
 /** Builds the `sentinel ...` lines of a configuration file. Arguments with special characters are quoted. */
 import type { RewriteLine } from '../../base/config/directive.js';
 import type { OptionLines } from '../../base/config/rewriter.js';
-import { asWord } from '../../base/resp/ascii.js';
+import { quoteArg } from '../../base/resp/ascii.js';
 import { defaultOptions, type MasterConfiguration, type SentinelConfiguration } from './configuration.js';
 import { MASTER_SETTINGS, RENAMED_COMMANDS } from './master-settings.js';
 
@@ -27,7 +27,7 @@ function globalLines({ myId, currentEpoch, options }: SentinelConfiguration): Op
   const defaults = defaultOptions();
   const line = (name: string, value: string | number | bigint, force: boolean): OptionLines => ({
     option: `sentinel ${name}`,
-    lines: [{ text: `sentinel ${name} ${word(value)}`, force }],
+    lines: [{ text: `sentinel ${name} ${quotedArg(value)}`, force }],
   });
   const ifSet = (name: string, value: string | number): OptionLines =>
     value === '' || value === 0 ? { option: `sentinel ${name}`, lines: [] } : line(name, value, true);
@@ -58,12 +58,12 @@ const MASTER_OPTIONS: readonly string[] = [
 
 function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
   const { name, settings } = master;
-  const nameWord = word(name);
+  const quotedName = quotedArg(name);
   const add = (option: string, values: readonly (readonly (string | number | bigint)[])[]): void => {
     const lines: RewriteLine[] = [];
-    for (const words of values) {
-      let text = `sentinel ${option} ${nameWord}`;
-      for (const each of words) text += ` ${word(each)}`;
+    for (const args of values) {
+      let text = `sentinel ${option} ${quotedName}`;
+      for (const each of args) text += ` ${quotedArg(each)}`;
       lines.push({ text, force: true });
     }
     all.push({ option: `sentinel ${option} ${name}`, lines });
@@ -87,6 +87,6 @@ function addMasterLines(all: OptionLines[], master: MasterConfiguration): void {
 }
 
 /** Formats a value as one argument of a line, quoted if necessary. */
-function word(value: string | number | bigint): string {
-  return asWord(String(value));
+function quotedArg(value: string | number | bigint): string {
+  return quoteArg(String(value));
 }

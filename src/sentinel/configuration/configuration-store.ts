@@ -11,7 +11,12 @@
 import type { ConfigWriter } from '../../base/config/config-writer.js';
 import type { Logger } from '../../base/log/logger.js';
 import type { Timers } from '../../base/platform/platform.js';
-import { holds, NOTHING, type Disclosure, type PersistentState } from './persistent-state.js';
+import {
+  includesDisclosure,
+  NO_DISCLOSURE,
+  type Disclosure,
+  type PersistentState,
+} from './persistent-state.js';
 
 /** Receives whether the state at the time of the request, or a later one, is on disk. */
 export type SaveCallback = (saved: boolean) => void;
@@ -32,7 +37,7 @@ export class ConfigurationStore {
   /** The state of the last write, if that failed. */
   #refused: PersistentState | null = null;
   /** The system's reason why the last write failed; null if it succeeded. */
-  #problem: string | null = null;
+  #error: string | null = null;
 
   constructor(
     private readonly writer: ConfigWriter,
@@ -60,13 +65,16 @@ export class ConfigurationStore {
    * false if the write failed. A state that could not be written is not tried again until it changes.
    */
   whenOnDisk(disclosure: Disclosure, callback: SaveCallback): void {
-    if (disclosure === NOTHING || (this.#saved !== null && holds(this.#saved, disclosure))) {
+    if (
+      disclosure === NO_DISCLOSURE ||
+      (this.#saved !== null && includesDisclosure(this.#saved, disclosure))
+    ) {
       callback(true);
       return;
     }
-    const write = this.#underWay.find(({ state }) => holds(state, disclosure));
+    const write = this.#underWay.find(({ state }) => includesDisclosure(state, disclosure));
     if (write !== undefined) write.callbacks.push(callback);
-    else if (this.#next === null && this.#refused !== null && holds(this.#refused, disclosure))
+    else if (this.#next === null && this.#refused !== null && includesDisclosure(this.#refused, disclosure))
       callback(false);
     else this.save(callback);
   }
@@ -89,37 +97,37 @@ export class ConfigurationStore {
    * Calls back with the reason why the state cannot be saved, or null. It writes the file only if the last write failed or
    * the system no longer permits writing.
    */
-  check(callback: (problem: string | null) => void): void {
-    if (this.#problem === null && this.writer.fileIsWritable) {
+  check(callback: (error: string | null) => void): void {
+    if (this.#error === null && this.writer.fileIsWritable) {
       callback(null);
       return;
     }
     this.writer.requireWrite();
-    this.save(() => callback(this.#problem));
+    this.save(() => callback(this.#error));
   }
 
   #write(): void {
     const write: Write = { state: this.currentState(), callbacks: this.#next ?? [] };
     this.#next = null;
     this.#underWay.push(write);
-    this.writer.rewrite((problem) => {
+    this.writer.rewrite((error) => {
       this.#underWay.shift();
-      this.#finish(write.state, problem);
-      for (const callback of write.callbacks) callback(problem === null);
+      this.#finish(write.state, error);
+      for (const callback of write.callbacks) callback(error === null);
     });
   }
 
-  #finish(state: PersistentState, problem: string | null): void {
-    const isNew = problem !== null && this.#problem === null;
-    this.#problem = problem;
-    if (problem === null) {
+  #finish(state: PersistentState, error: string | null): void {
+    const isNew = error !== null && this.#error === null;
+    this.#error = error;
+    if (error === null) {
       this.#saved = state;
       this.#refused = null;
       this.log.notice('Sentinel new configuration saved on disk');
       return;
     }
     this.#refused = state;
-    this.log.warning(`WARNING: Sentinel was not able to save the new configuration on disk!!!: ${problem}`);
+    this.log.warning(`WARNING: Sentinel was not able to save the new configuration on disk!!!: ${error}`);
     if (isNew) {
       this.log.warning(
         'Until its configuration file can be written, this sentinel can neither vote nor lead a failover',

@@ -10,7 +10,7 @@ import { toNodeId, type NodeId } from '../../failover/identity.js';
 import { isNumericAddress } from '../../base/platform/numeric-address.js';
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import type { Periods } from '../periods.js';
-import { readEpoch, readInteger, readYesOrNo, Refusal } from './line-values.js';
+import { readEpoch, readInteger, readYesOrNo, InvalidLineError } from './line-values.js';
 import {
   defaultMasterSettings,
   findMasterSetting,
@@ -95,9 +95,9 @@ export function readConfiguration(
   for (const pass of [reader.readGlobal, reader.readMonitor, reader.readOther]) {
     for (const line of relevant) {
       try {
-        pass.call(reader, toLowerAscii(line.words[1] ?? ''), line.words.slice(2));
+        pass.call(reader, toLowerAscii(line.args[1] ?? ''), line.args.slice(2));
       } catch (error) {
-        if (error instanceof Refusal) throw new ConfigFileError(error.message, line);
+        if (error instanceof InvalidLineError) throw new ConfigFileError(error.message, line);
         throw error;
       }
     }
@@ -110,10 +110,10 @@ export function readConfiguration(
  * masters into the main file, so the address after the last failover is there.
  */
 function withoutRepeatedMasters(lines: readonly ConfigLine[]): readonly ConfigLine[] {
-  const isMonitor = ({ words }: ConfigLine): boolean => isWord(words[1] ?? '', 'monitor');
+  const isMonitor = ({ args }: ConfigLine): boolean => isWord(args[1] ?? '', 'monitor');
   const isMain = ({ includedFrom }: ConfigLine): boolean => includedFrom === null;
-  const names = new Set(lines.filter((line) => isMonitor(line) && isMain(line)).map(({ words }) => words[2]));
-  return lines.filter((line) => isMain(line) || !isMonitor(line) || !names.has(line.words[2]));
+  const names = new Set(lines.filter((line) => isMonitor(line) && isMain(line)).map(({ args }) => args[2]));
+  return lines.filter((line) => isMain(line) || !isMonitor(line) || !names.has(line.args[2]));
 }
 
 const GLOBAL = [
@@ -136,10 +136,10 @@ class Reader implements SentinelConfiguration {
 
   constructor(private readonly context: ReadingContext) {}
 
-  readGlobal(name: string, words: readonly string[]): void {
+  readGlobal(name: string, args: readonly string[]): void {
     if (!GLOBAL.includes(name)) return;
-    if (words.length !== 1) throw new Refusal(UNRECOGNIZED);
-    const [value] = words;
+    if (args.length !== 1) throw new InvalidLineError(UNRECOGNIZED);
+    const [value] = args;
     switch (name) {
       case 'announce-ip':
         if (value !== '') this.options.announceIp = value;
@@ -166,21 +166,22 @@ class Reader implements SentinelConfiguration {
         this.raiseEpoch(readEpoch(value));
         return;
       case 'myid':
-        if (value.length !== MY_ID_LENGTH) throw new Refusal('Malformed Sentinel id in myid option.');
+        if (value.length !== MY_ID_LENGTH)
+          throw new InvalidLineError('Malformed Sentinel id in myid option.');
         this.myId = toNodeId(value);
         return;
     }
   }
 
-  readMonitor(name: string, words: readonly string[]): void {
+  readMonitor(name: string, args: readonly string[]): void {
     if (name !== 'monitor') return;
-    if (words.length !== 4) throw new Refusal(UNRECOGNIZED);
-    const [masterName, host, portText, quorumText] = words;
+    if (args.length !== 4) throw new InvalidLineError(UNRECOGNIZED);
+    const [masterName, host, portText, quorumText] = args;
     const quorum = readInteger(quorumText);
-    if (quorum <= 0) throw new Refusal('Quorum must be 1 or greater.');
+    if (quorum <= 0) throw new InvalidLineError('Quorum must be 1 or greater.');
     const address = this.readAddress(host, portText);
     if (this.masters.some((master) => master.name === masterName))
-      throw new Refusal('Duplicate master name.');
+      throw new InvalidLineError('Duplicate master name.');
     this.masters.push({
       ...address,
       name: masterName,
@@ -192,15 +193,15 @@ class Reader implements SentinelConfiguration {
     });
   }
 
-  readOther(name: string, words: readonly string[]): void {
+  readOther(name: string, args: readonly string[]): void {
     if (name === 'monitor' || GLOBAL.includes(name)) return;
     const named = findMasterSetting(name);
     const setting = named?.readLine === null ? undefined : named;
-    const wordCounts = setting === undefined ? STATE_LINES.get(name) : [1 + setting.valueCount];
-    if (wordCounts?.includes(words.length) !== true) throw new Refusal(UNRECOGNIZED);
-    const master = this.masters.find((each) => each.name === words[0]);
-    if (master === undefined) throw new Refusal('No such master with specified name.');
-    const values = words.slice(1);
+    const argCounts = setting === undefined ? STATE_LINES.get(name) : [1 + setting.valueCount];
+    if (argCounts?.includes(args.length) !== true) throw new InvalidLineError(UNRECOGNIZED);
+    const master = this.masters.find((each) => each.name === args[0]);
+    if (master === undefined) throw new InvalidLineError('No such master with specified name.');
+    const values = args.slice(1);
     if (setting === undefined) this.readStateLine(name, master, values);
     else setting.readLine?.(master.settings, values, this.context.isExecutable);
   }
@@ -231,23 +232,23 @@ class Reader implements SentinelConfiguration {
 
   private addReplica(master: MasterDraft, address: KnownAddress): void {
     if (master.replicas.some(({ host, port }) => host === address.host && port === address.port)) {
-      throw new Refusal('Duplicate hostname and port for replica.');
+      throw new InvalidLineError('Duplicate hostname and port for replica.');
     }
     master.replicas.push(address);
   }
 
   private addSentinel(master: MasterDraft, address: KnownAddress, runId: NodeId): void {
     if (master.sentinels.some((known) => known.runId === runId)) {
-      throw new Refusal('Duplicate runid for sentinel.');
+      throw new InvalidLineError('Duplicate runid for sentinel.');
     }
     master.sentinels.push({ ...address, runId });
   }
 
   private readAddress(host: string, portText: string): KnownAddress {
     const port = readInteger(portText);
-    if (port < 0 || port > 65535) throw new Refusal('Invalid port number.');
+    if (port < 0 || port > 65535) throw new InvalidLineError('Invalid port number.');
     if (!this.options.resolveHostnames && !isNumericAddress(host)) {
-      throw new Refusal("Can't resolve instance hostname.");
+      throw new InvalidLineError("Can't resolve instance hostname.");
     }
     return { host, port };
   }

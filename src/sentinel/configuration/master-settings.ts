@@ -5,7 +5,7 @@
 import { isWord, toLowerAscii } from '../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../base/resp/numbers.js';
 import { defaultPeriods, type Periods } from '../periods.js';
-import { readInteger, readMilliseconds, readYesOrNo, Refusal } from './line-values.js';
+import { readInteger, readMilliseconds, readYesOrNo, InvalidLineError } from './line-values.js';
 
 export interface MasterSettings {
   quorum: number;
@@ -33,7 +33,7 @@ export interface MasterSettings {
 export type ExecutableCheck = (path: string) => boolean;
 
 /** Why SENTINEL SET rejects values: one of them is `invalid`, or another error. */
-export type SetProblem = { readonly invalid: string } | { readonly error: string };
+export type SetError = { readonly invalid: string } | { readonly error: string };
 
 export interface SetContext {
   readonly isExecutable: ExecutableCheck;
@@ -55,11 +55,7 @@ export interface MasterSetting {
   /** The values for the file, one list for each line. A default has no line. */
   readonly lines: (settings: MasterSettings) => readonly (readonly (string | number)[])[];
   /** SENTINEL SET. Returns null if the values are valid. */
-  readonly set: (
-    settings: MasterSettings,
-    values: readonly string[],
-    context: SetContext,
-  ) => SetProblem | null;
+  readonly set: (settings: MasterSettings, values: readonly string[], context: SetContext) => SetError | null;
   /** The value in SENTINEL MASTER; null if it is not shown. */
   readonly shown: (settings: MasterSettings) => string | number | null;
   /** `credential`: a change needs new connections. `secret`: events do not show the value either. */
@@ -76,11 +72,11 @@ interface NumberRow {
   readonly byDefault: (periods: Periods) => number;
   readonly readLine: ((text: string) => number) | null;
   /** The minimum value for SENTINEL SET. */
-  readonly least: number;
+  readonly min: number;
   readonly isShown: boolean;
 }
 
-function numberSetting({ name, key, byDefault, readLine, least, isShown }: NumberRow): MasterSetting {
+function numberSetting({ name, key, byDefault, readLine, min, isShown }: NumberRow): MasterSetting {
   return {
     name,
     valueCount: 1,
@@ -97,7 +93,7 @@ function numberSetting({ name, key, byDefault, readLine, least, isShown }: Numbe
     lines: ({ [key]: value }) => (value === byDefault(defaultPeriods()) ? [] : [[value]]),
     set: (settings, [text]) => {
       const value = parseSafeInteger(text);
-      if (Number.isNaN(value) || value < least) return { invalid: text };
+      if (Number.isNaN(value) || value < min) return { invalid: text };
       settings[key] = value;
       return null;
     },
@@ -110,16 +106,16 @@ const SCRIPTS_DENIED =
   'ERR Reconfiguration of scripts path is denied for security reasons. Check the deny-scripts-reconfig configuration directive in your Sentinel configuration';
 
 function scriptSetting(name: string, key: KeyOf<string>, title: string): MasterSetting {
-  const problem = `${title} script seems non existing or non executable`;
+  const errorText = `${title} script seems non existing or non executable`;
   return {
     ...textSetting(name, key, 'none'),
     readLine: (settings, [path], isExecutable) => {
-      if (!isExecutable(path)) throw new Refusal(`${problem}.`);
+      if (!isExecutable(path)) throw new InvalidLineError(`${errorText}.`);
       settings[key] = path;
     },
     set: (settings, [path], { isExecutable, scriptsDenied }) => {
       if (scriptsDenied) return { error: SCRIPTS_DENIED };
-      if (path !== '' && !isExecutable(path)) return { error: `ERR ${problem}` };
+      if (path !== '' && !isExecutable(path)) return { error: `ERR ${errorText}` };
       settings[key] = path;
       return null;
     },
@@ -152,7 +148,7 @@ export const RENAMED_COMMANDS: MasterSetting = {
   readLine: ({ renamedCommands }, [command, newName]) => {
     const name = toLowerAscii(command);
     if (renamedCommands.has(name)) {
-      throw new Refusal('Same command renamed multiple times with rename-command.');
+      throw new InvalidLineError('Same command renamed multiple times with rename-command.');
     }
     renamedCommands.set(name, newName);
   },
@@ -191,13 +187,13 @@ const DOWN_WHEN_REFUSED: MasterSetting = {
 
 function readPositiveTime(text: string): number {
   const ms = readMilliseconds(text);
-  if (ms <= 0) throw new Refusal('negative or zero time parameter.');
+  if (ms <= 0) throw new InvalidLineError('negative or zero time parameter.');
   return ms;
 }
 
 function readTime(text: string): number {
   const ms = readMilliseconds(text);
-  if (ms < 0) throw new Refusal('negative time parameter.');
+  if (ms < 0) throw new InvalidLineError('negative time parameter.');
   return ms;
 }
 
@@ -209,7 +205,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     byDefault: () => 1,
     // The quorum is in the `monitor` line.
     readLine: null,
-    least: 1,
+    min: 1,
     isShown: true,
   }),
   numberSetting({
@@ -217,7 +213,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     key: 'downAfterMs',
     byDefault: (periods) => periods.defaultDownAfterMs,
     readLine: readPositiveTime,
-    least: 1,
+    min: 1,
     // Not shown here, because it is among the fields that all instances have.
     isShown: false,
   }),
@@ -226,7 +222,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     key: 'failoverTimeoutMs',
     byDefault: (periods) => periods.defaultFailoverTimeoutMs,
     readLine: readPositiveTime,
-    least: 1,
+    min: 1,
     isShown: true,
   }),
   numberSetting({
@@ -234,7 +230,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     key: 'parallelSyncs',
     byDefault: () => 1,
     readLine: readInteger,
-    least: 1,
+    min: 1,
     isShown: true,
   }),
   scriptSetting('notification-script', 'notificationScript', 'Notification'),
@@ -244,7 +240,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
     key: 'rebootDownAfterMs',
     byDefault: () => 0,
     readLine: readTime,
-    least: 0,
+    min: 0,
     isShown: false,
   }),
   {
@@ -253,7 +249,7 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
       key: 'forgetAfterMs',
       byDefault: () => 0,
       readLine: readTime,
-      least: 0,
+      min: 0,
       isShown: true,
     }),
     shown: ({ forgetAfterMs }) => (forgetAfterMs === 0 ? null : forgetAfterMs),
@@ -269,8 +265,8 @@ export const MASTER_SETTINGS: readonly MasterSetting[] = [
 ];
 
 /** The setting with this name or with Valkey's name for it, in any case. */
-export function findMasterSetting(word: string): MasterSetting | undefined {
-  const name = toLowerAscii(word).replace(/^primary-/, 'master-');
+export function findMasterSetting(givenName: string): MasterSetting | undefined {
+  const name = toLowerAscii(givenName).replace(/^primary-/, 'master-');
   return MASTER_SETTINGS.find((setting) => setting.name === name);
 }
 
@@ -282,7 +278,7 @@ export function applySettings(
   settings: MasterSettings,
   args: readonly string[],
   context: SetContext,
-  onSet: (setting: MasterSetting, words: readonly string[]) => void,
+  onSet: (setting: MasterSetting, shownArgs: readonly string[]) => void,
 ): string | null {
   for (let i = 0; i < args.length;) {
     const setting = findMasterSetting(args[i]);

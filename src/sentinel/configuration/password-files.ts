@@ -12,7 +12,7 @@ import type { Disk } from '../../base/platform/platform.js';
 import { bytesFromText, textFromBytes, toLowerAscii } from '../../base/resp/ascii.js';
 
 /** The number of arguments in each kind of line, the directive included. The last one is the path. */
-const WORD_COUNTS: ReadonlyMap<string, number> = new Map([
+const ARG_COUNTS: ReadonlyMap<string, number> = new Map([
   ['requirepass-file', 3],
   ['sentinel-pass-file', 3],
   ['auth-pass-file', 4],
@@ -28,18 +28,18 @@ export class PasswordFiles {
 
   /** @throws ConfigFileError */
   constructor(lines: readonly ConfigLine[], disk: Pick<Disk, 'readFileSync'>, log: Pick<Logger, 'warning'>) {
-    const nameOf = ({ words }: ConfigLine): string => toLowerAscii(words[1] ?? '');
-    const namesFile = (line: ConfigLine): boolean => WORD_COUNTS.get(nameOf(line)) === line.words.length;
+    const nameOf = ({ args }: ConfigLine): string => toLowerAscii(args[1] ?? '');
+    const namesFile = (line: ConfigLine): boolean => ARG_COUNTS.get(nameOf(line)) === line.args.length;
     const resolved: ConfigLine[] = [];
     for (const line of lines.filter(namesFile)) {
       const password = passwordOf(line, disk, log);
-      const option = ['sentinel', nameOf(line).replace(/-file$/, ''), ...line.words.slice(2, -1)];
+      const option = ['sentinel', nameOf(line).replace(/-file$/, ''), ...line.args.slice(2, -1)];
       if (option[1] === 'requirepass') {
         this.requirepass = password;
       } else {
         this.unsaved.add(option.join(' '));
         // An error shows the text of its line, which still has the path.
-        resolved.push({ ...line, words: [...option, password] });
+        resolved.push({ ...line, args: [...option, password] });
       }
     }
     this.lines = [...lines.filter((line) => !namesFile(line)), ...resolved];
@@ -64,7 +64,7 @@ function passwordOf(
   disk: Pick<Disk, 'readFileSync'>,
   log: Pick<Logger, 'warning'>,
 ): string {
-  const path = textFromBytes(line.words.at(-1)!);
+  const path = textFromBytes(line.args.at(-1)!);
   try {
     const password = readPasswordFile(disk, path, log).at(0);
     if (password === undefined) throw new PasswordFileError(`${path} has no password`);

@@ -35,10 +35,13 @@ export interface DisclosedConfiguration {
 }
 
 /** For messages that contain nothing of the persistent state. */
-export const NOTHING: Disclosure = {};
+export const NO_DISCLOSURE: Disclosure = {};
 
 /** Whether `state` includes everything that a message discloses. */
-export function holds(state: PersistentState, { epoch, vote, configuration }: Disclosure): boolean {
+export function includesDisclosure(
+  state: PersistentState,
+  { epoch, vote, configuration }: Disclosure,
+): boolean {
   if (epoch !== undefined && epoch > state.currentEpoch) return false;
   if (vote !== undefined) {
     const master = state.masters.get(vote.master);

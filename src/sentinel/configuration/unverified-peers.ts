@@ -1,6 +1,6 @@
 /** Marks the unverified sentinels in `sentinel.conf`, so that a restart does not make them trusted. Redis must read the file too, so these are comments. */
 import { ANNOTATION } from '../../base/config/rewriter.js';
-import { asWord } from '../../base/resp/ascii.js';
+import { quoteArg } from '../../base/resp/ascii.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';
 
@@ -24,5 +24,5 @@ function peersOf(masters: Iterable<MonitoredMaster>): Peer[] {
 }
 
 function lineOf({ master, runId }: Peer): string {
-  return `${ANNOTATION}unverified-sentinel ${asWord(master.name)} ${asWord(runId)}`;
+  return `${ANNOTATION}unverified-sentinel ${quoteArg(master.name)} ${quoteArg(runId)}`;
 }

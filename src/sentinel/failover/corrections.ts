@@ -3,7 +3,7 @@
  * another server.
  *
  * Corrections wait, because another sentinel may have a newer configuration that has not arrived yet. An early correction would undo its
- * failover. A returned master need not wait when a majority has just confirmed the configuration (confirmations.ts).
+ * failover. A returned master need not wait when a majority has just confirmed the configuration (config-confirmations.ts).
  *
  * In a durable group the terms of the servers show which configuration is the later one, and a server refuses to follow a master of an
  * earlier term. So a quick correction undoes nothing. It matters there, because a returned master is in sync again only when it follows the
@@ -13,7 +13,7 @@
 import { isFormed, isStrangerTo, type DurableReport } from '../instances/durable-report.js';
 
 /** How a server of a durable group that does not follow the monitored master compares with that master, by the terms in INFO. */
-export type DurableStanding =
+export type DurableOrdering =
   /** No comparison is possible: the group is not durable, the monitored master does not lead it, or the server has no master. */
   | 'unknown'
   /** The server follows a later master than the monitored one, or is that master. */
@@ -41,9 +41,9 @@ export interface CorrectionFacts {
   /** From when a majority of the sentinels counts as having confirmed the configuration; null if it has not. */
   readonly confirmedFromMs: number | null;
   readonly isBeingPromoted: boolean;
-  readonly standing: DurableStanding;
+  readonly ordering: DurableOrdering;
   /** How many reachable sentinels correct a returned master of a durable group before this one. */
-  readonly turn: number;
+  readonly queuePosition: number;
   readonly publishPeriodMs: number;
   readonly failoverTimeoutMs: number;
 }
@@ -53,12 +53,12 @@ export type Correction = 'convert-to-slave' | 'fix-slave-config';
 /** The time for a hello with a newer configuration to arrive, in publish periods. */
 const PROPAGATION_PUBLISH_PERIODS = 4;
 /** The time between the corrections of two sentinels. The later one sees in INFO that the first has done it. */
-const TURN_MS = 50;
+const CORRECTION_SPACING_MS = 50;
 
-export function durableStanding(
+export function durableOrdering(
   master: { readonly leadingTerm: number | null; readonly durable: DurableReport | null },
   server: { readonly durable: DurableReport | null },
-): DurableStanding {
+): DurableOrdering {
   const { leadingTerm } = master;
   const { durable } = server;
   if (durable === null || leadingTerm === null || durable.state === 'standing') return 'unknown';
@@ -75,24 +75,23 @@ export function durableStanding(
 export function correctionFor(
   facts: CorrectionFacts,
 ): { readonly kind: Correction; readonly fromMs: number } | null {
-  if (facts.isBeingPromoted || facts.standing === 'ahead') return null;
+  if (facts.isBeingPromoted || facts.ordering === 'ahead') return null;
   const propagationMs = PROPAGATION_PUBLISH_PERIODS * facts.publishPeriodMs;
   if (facts.reportedRole === 'master') {
-    if (facts.standing === 'behind') {
+    if (facts.ordering === 'behind') {
       const repeatMs = facts.lastCorrectedMs === null ? 0 : facts.lastCorrectedMs + propagationMs;
-      const fromMs = Math.max(facts.reportedRoleSinceMs + facts.turn * TURN_MS, repeatMs);
+      const fromMs = Math.max(
+        facts.reportedRoleSinceMs + facts.queuePosition * CORRECTION_SPACING_MS,
+        repeatMs,
+      );
       return { kind: 'convert-to-slave', fromMs };
     }
-    const patientMs = afterPatience(
-      facts,
-      facts.reportedRoleSinceMs,
-      facts.cameBackEmpty ? 0 : propagationMs,
-    );
-    return { kind: 'convert-to-slave', fromMs: Math.min(patientMs, facts.confirmedFromMs ?? Infinity) };
+    const regularMs = waitEndMs(facts, facts.reportedRoleSinceMs, facts.cameBackEmpty ? 0 : propagationMs);
+    return { kind: 'convert-to-slave', fromMs: Math.min(regularMs, facts.confirmedFromMs ?? Infinity) };
   }
   if (facts.followsMaster) return null;
-  const patienceMs = facts.standing === 'behind' ? propagationMs : facts.failoverTimeoutMs;
-  return { kind: 'fix-slave-config', fromMs: afterPatience(facts, facts.masterSinceMs, patienceMs) };
+  const waitMs = facts.ordering === 'behind' ? propagationMs : facts.failoverTimeoutMs;
+  return { kind: 'fix-slave-config', fromMs: waitEndMs(facts, facts.masterSinceMs, waitMs) };
 }
 
 /** Whether the correction is permitted now. */
@@ -101,6 +100,6 @@ export function mayCorrectNow(facts: CorrectionFacts, fromMs: number): boolean {
 }
 
 /** When the wait before a correction ends. It starts again after a suspicion and after a correction. */
-function afterPatience(facts: CorrectionFacts, sinceMs: number, patienceMs: number): number {
-  return Math.max(sinceMs, facts.lastSuspectedMs ?? sinceMs, facts.lastCorrectedMs ?? sinceMs) + patienceMs;
+function waitEndMs(facts: CorrectionFacts, sinceMs: number, waitMs: number): number {
+  return Math.max(sinceMs, facts.lastSuspectedMs ?? sinceMs, facts.lastCorrectedMs ?? sinceMs) + waitMs;
 }

@@ -5,18 +5,18 @@
 import { ReplyError, type Reply } from '../../client/reply.js';
 import { NO_EPOCH, parseEpoch, type Epoch } from '../../failover/epoch.js';
 import { toNodeId, type NodeId } from '../../failover/identity.js';
-import type { Vote, VoteAnswer } from '../../failover/vote-ledger.js';
+import type { Vote, VoteResponse } from '../../failover/vote-ledger.js';
 import type { InstanceAddress } from '../instances/address.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Peer } from '../instances/peer.js';
-import { eagerAskMs, PROMPTED_ASK_MS } from '../periods.js';
+import { eagerQueryMs, PROMPTED_QUERY_MS } from '../periods.js';
 import type { Sentinel } from '../sentinel.js';
 
 /** Stands in for an id: in a query without a vote request, and in a reply that names no candidate. */
 export const NO_CANDIDATE = '*';
 
 /** The reply to SENTINEL IS-MASTER-DOWN-BY-ADDR. */
-export interface DownAnswer {
+export interface DownResponse {
   readonly down: boolean;
   readonly leader: NodeId | null;
   readonly epoch: Epoch;
@@ -40,7 +40,7 @@ export type QueryContext = Pick<
   | 'processId'
   | 'store'
   | 'tilt'
-  | 'weigh'
+  | 'updateAgreement'
 >;
 
 export class DownQueries {
@@ -49,21 +49,22 @@ export class DownQueries {
   /** Queries a peer about the master if that is due. */
   runDue(peer: Peer, nowMs: number): void {
     const dueMs = this.dueMs(peer);
-    if (dueMs !== null && nowMs >= dueMs && peer.link.isUp && !peer.asking) this.#ask(peer, null, nowMs);
+    if (dueMs !== null && nowMs >= dueMs && peer.link.isUp && !peer.isQueryPending)
+      this.#sendQuery(peer, null, nowMs);
   }
 
   /** When to query the peer next; null while the master is not suspected. */
   dueMs(peer: Peer): number | null {
     const { master } = peer;
-    if (!master.suspected || peer.asking || !peer.link.isUp) return null;
-    if (peer.askedMs === null) return -Infinity;
-    return peer.askedMs + this.#gapMs(peer);
+    if (!master.suspected || peer.isQueryPending || !peer.link.isUp) return null;
+    if (peer.queriedAtMs === null) return -Infinity;
+    return peer.queriedAtMs + this.#gapMs(peer);
   }
 
   #gapMs(peer: Peer): number {
     const { askMs } = this.sentinel.periods;
     if (peer.master.agreement.holds) return askMs;
-    return Math.min(peer.prompted ? PROMPTED_ASK_MS : eagerAskMs(this.sentinel.masters.size), askMs);
+    return Math.min(peer.prompted ? PROMPTED_QUERY_MS : eagerQueryMs(this.sentinel.masters.size), askMs);
   }
 
   /** A peer has queried this sentinel about the master. Peers that have not reported it as down may agree now, so they are queried soon. */
@@ -80,22 +81,22 @@ export class DownQueries {
   /** Asks all connected peers for their votes. */
   requestVotes(master: MonitoredMaster, epoch: Epoch): void {
     const nowMs = this.sentinel.nowMs();
-    for (const peer of master.peers.values()) if (peer.link.isUp) this.#ask(peer, epoch, nowMs);
+    for (const peer of master.peers.values()) if (peer.link.isUp) this.#sendQuery(peer, epoch, nowMs);
   }
 
   /** Requests the vote of a peer that was not connected when the requests to the others were sent. */
   requestVote(peer: Peer, epoch: Epoch): void {
-    this.#ask(peer, epoch, this.sentinel.nowMs());
+    this.#sendQuery(peer, epoch, this.sentinel.nowMs());
   }
 
-  #ask(peer: Peer, votingEpoch: Epoch | null, nowMs: number): void {
+  #sendQuery(peer: Peer, votingEpoch: Epoch | null, nowMs: number): void {
     const { master } = peer;
     const { store, myId } = this.sentinel;
     // Only a vote request needs the current epoch. Any other query must not wait for the disk.
     const epoch = votingEpoch ?? store.saved?.currentEpoch ?? NO_EPOCH;
     const candidate = votingEpoch === null ? NO_CANDIDATE : myId;
     const discloses = votingEpoch === null ? { epoch } : { epoch, vote: { master: master.name, epoch } };
-    const question = [
+    const query = [
       'IS-MASTER-DOWN-BY-ADDR',
       master.host,
       String(master.address.port),
@@ -103,12 +104,12 @@ export class DownQueries {
       candidate,
     ];
     const { address } = master;
-    const sent = peer.send('SENTINEL', question, discloses, (reply) =>
-      this.#take(peer, address, votingEpoch, reply),
+    const sent = peer.send('SENTINEL', query, discloses, (reply) =>
+      this.#onReply(peer, address, votingEpoch, reply),
     );
     if (!sent) return;
-    peer.askedMs = nowMs;
-    peer.asking = true;
+    peer.queriedAtMs = nowMs;
+    peer.isQueryPending = true;
     peer.prompted = false;
   }
 
@@ -116,19 +117,19 @@ export class DownQueries {
    * Handles a peer's reply.
    * @param about the server in the query; if the master has changed since, only the vote counts
    */
-  #take(peer: Peer, about: InstanceAddress, votingEpoch: Epoch | null, reply: Reply): void {
+  #onReply(peer: Peer, about: InstanceAddress, votingEpoch: Epoch | null, reply: Reply): void {
     const { master } = peer;
     const isAboutMaster = master.findServer(about) === master;
-    if (isAboutMaster) peer.asking = false;
+    if (isAboutMaster) peer.isQueryPending = false;
     if (master.peers.get(peer.runId) !== peer) return;
     const nowMs = this.sentinel.nowMs();
-    const answer = parseAnswer(reply);
+    const answer = parseResponse(reply);
     if (answer === null) {
       this.#logRefusal(peer, reply);
       this.sentinel.checkNow(peer);
       return;
     }
-    peer.answeredMs = nowMs;
+    peer.respondedAtMs = nowMs;
     // This sentinel has got the address of a peer, and must not count itself twice.
     if (peer.process?.id === this.sentinel.processId) return this.sentinel.rearm(peer);
     if (isAboutMaster) {
@@ -136,23 +137,23 @@ export class DownQueries {
       else master.reports.withdraw(peer.countedId);
     }
     if (answer.vote.candidate !== null)
-      this.#noteVote(peer, { ...answer.vote, candidate: answer.vote.candidate });
+      this.#recordVote(peer, { ...answer.vote, candidate: answer.vote.candidate });
     if (votingEpoch !== null) {
       this.sentinel.learnEpoch(answer.vote.epoch);
       this.sentinel.failovers.step(master, {
         kind: 'answer',
         voter: peer.countedId,
-        askedEpoch: votingEpoch,
+        requestedEpoch: votingEpoch,
         vote: answer.vote,
       });
     }
-    this.sentinel.weigh(master);
+    this.sentinel.updateAgreement(master);
     // A late reply does not cause the next routine query immediately, because the peer is busy.
-    if (peer.prompted || peer.suspected || peer.askedMs === null) this.sentinel.checkNow(peer);
+    if (peer.prompted || peer.suspected || peer.queriedAtMs === null) this.sentinel.checkNow(peer);
     else this.sentinel.rearm(peer);
   }
 
-  #noteVote(peer: Peer, vote: Vote & { readonly candidate: NodeId }): void {
+  #recordVote(peer: Peer, vote: Vote & { readonly candidate: NodeId }): void {
     if (vote.epoch !== peer.vote.epoch) {
       this.sentinel.events.publishFailover({
         kind: 'vote-received',
@@ -176,11 +177,11 @@ export class DownQueries {
    * Responds to the query of another sentinel. A vote is sent when it is on disk.
    * @param candidate the sentinel that requests the vote; null in a query without a vote request
    */
-  answer(
+  respond(
     master: MonitoredMaster,
     epoch: Epoch,
     candidate: NodeId | null,
-    reply: (answer: DownAnswer) => void,
+    reply: (answer: DownResponse) => void,
   ): void {
     const { ledger, events, store, tilt } = this.sentinel;
     const down = master.suspected && !tilt.isActive;
@@ -212,7 +213,7 @@ export class DownQueries {
    * Stock candidates get that rule. Between extended sentinels only the epochs of the same master count: one vote for each
    * master and epoch is enough for one leader.
    */
-  private vote(master: MonitoredMaster, epoch: Epoch, candidate: NodeId): VoteAnswer {
+  private vote(master: MonitoredMaster, epoch: Epoch, candidate: NodeId): VoteResponse {
     const { ledger, failovers } = this.sentinel;
     if (master.peers.get(candidate)?.protocol !== 'extended')
       return ledger.request(master.name, epoch, candidate);
@@ -221,13 +222,13 @@ export class DownQueries {
   }
 }
 
-interface ParsedAnswer {
+interface ParsedResponse {
   readonly down: boolean;
   readonly vote: Vote;
 }
 
 /** Reads `[down, leader or *, epoch of the vote]`; null for any other reply. */
-function parseAnswer(reply: Reply): ParsedAnswer | null {
+function parseResponse(reply: Reply): ParsedResponse | null {
   if (!Array.isArray(reply) || reply.length !== 3) return null;
   const [down, leader, epochReply] = reply;
   if ((down !== 0 && down !== 1) || typeof leader !== 'string') return null;

@@ -1,11 +1,11 @@
 /** A sentinel's knowledge of a group, as facts for the decisions in src/failover/. */
-import type { ElectionFacts, ElectionMode, Elector } from '../../failover/election-steps.js';
+import type { ElectionFacts, ElectionMode, Elector } from '../../failover/election-types.js';
 import type { Epoch } from '../../failover/epoch.js';
 import type { NamedRefusal } from '../../failover/events.js';
-import type { LeadershipFacts, Succession } from '../../failover/leadership-steps.js';
+import type { LeadershipFacts, PromotionMethod } from '../../failover/leadership-types.js';
 import { rankReplicas, type Ranking } from '../../failover/replica-ranking.js';
 import type { MonitoredMaster } from '../instances/master.js';
-import { hasEnoughAnswers, rankingOfAnswering } from './durable-outlook.js';
+import { hasEnoughResponders, rankingIfQuorumResponds } from './durable-readiness.js';
 
 /** The facts for an election. Voters and ranking are computed on use, because most calls need neither. */
 export class GroupFacts implements ElectionFacts {
@@ -56,7 +56,7 @@ export class GroupFacts implements ElectionFacts {
   }
 
   get #answering(): Ranking {
-    return (this.#ranking ??= rankingOfAnswering(this.master, rankGroup(this.master, this.nowMs)));
+    return (this.#ranking ??= rankingIfQuorumResponds(this.master, rankGroup(this.master, this.nowMs)));
   }
 }
 
@@ -78,7 +78,9 @@ export function rankGroup(master: MonitoredMaster, nowMs: number, acceptsLoss = 
 /** Whether a durable group can get a master only by the promotion of the monitored server itself. */
 export function isOnlyCandidate(master: MonitoredMaster, nowMs: number): boolean {
   return (
-    master.isStrandedMember(nowMs) && hasEnoughAnswers(master) && rankGroup(master, nowMs).ranked.length === 0
+    master.isStrandedMember(nowMs) &&
+    hasEnoughResponders(master) &&
+    rankGroup(master, nowMs).ranked.length === 0
   );
 }
 
@@ -87,12 +89,12 @@ export function refusalsOf({ refused }: Ranking): NamedRefusal[] {
 }
 
 /** How the new master is installed in a failover of this mode. */
-export function successionOf(master: MonitoredMaster, mode: ElectionMode): Succession {
+export function promotionMethodOf(master: MonitoredMaster, mode: ElectionMode): PromotionMethod {
   switch (mode) {
     case 'coordinated':
-      return 'hand-over';
+      return 'switchover';
     case 'planned':
-      return 'planned-hand-over';
+      return 'planned-switchover';
     case 'accepting-loss':
       return 'lossy-promotion';
     case 'forced':
@@ -127,7 +129,7 @@ export function leadershipFacts(
         replica.reportedRole === 'master' && (replica.durable === null || replica.leadingTerm !== null),
       followsPromoted: promoted !== null && replica.follows(promoted.address),
       masterLinkUp: replica.masterLinkUp,
-      isLeftAlone:
+      isProtected:
         replica.isOutsider || (replica.verdict.kind === 'ahead' && !master.history.holders.has(replica)),
     })),
     limits: master.eligibilityLimits(nowMs),

@@ -41,7 +41,7 @@ export class MasterSwitcher {
     const isOverdue = master.link.suspicion.isOverdue(sentinel.nowMs(), master.downAfterMs);
     const wasUnreachable = master.suspected && isOverdue;
     if (master.isDownWhenRefused && master.link.refusals.hasBegun && !isOverdue)
-      master.earlySuspicion.noteFailover(sentinel.nowMs());
+      master.earlySuspicion.recordFailover(sentinel.nowMs());
     sentinel.events.publishFailover({
       kind: 'switched',
       master: master.reference,
@@ -79,8 +79,8 @@ export class MasterSwitcher {
     master.reports.withdrawAll();
     master.publishedHold = '';
     for (const peer of master.peers.values()) {
-      peer.askedMs = null;
-      peer.asking = false;
+      peer.queriedAtMs = null;
+      peer.isQueryPending = false;
       peer.prompted = false;
     }
   }
@@ -114,7 +114,7 @@ export class MasterSwitcher {
     master.record = promoted === null || promoted.suspected ? null : promoted.record;
     master.identifiedSinceMs = promoted?.identifiedSinceMs ?? null;
     master.claim = null;
-    master.infoAsked = 0;
+    master.pendingInfoCount = 0;
     master.suspectedSinceMs = null;
     master.lastSuspectedMs = null;
     master.scriptKillSent = false;
@@ -122,12 +122,12 @@ export class MasterSwitcher {
     // The last INFO may be from before the promotion, so the time for a wrong role begins now.
     master.reportedRole = 'master';
     master.reportedRoleSinceMs = nowMs;
-    sentinel.reports.ask(master);
+    sentinel.reports.requestInfo(master);
   }
 
   #addReplicas(master: MonitoredMaster, from: InstanceAddress): void {
     const { sentinel } = this;
-    if (sameAddress(from, master.address)) sentinel.lostInstances.noteAlias(master, from, master.address);
+    if (sameAddress(from, master.address)) sentinel.lostInstances.recordAlias(master, from, master.address);
     else sentinel.addReplica(master, from, false);
     for (const replica of master.replicas.values()) {
       sentinel.events.publish({ kind: 'replica-found', master: master.reference, peer: replica.reference });

@@ -1,8 +1,8 @@
 /** What a sentinel knows about the data of one group. history-checks.ts keeps it up to date. */
 import type { Replica } from '../instances/replica.js';
 import { GroupLineage } from './group-lineage.js';
-import { Progress } from './progress.js';
-import type { Restart } from './restart.js';
+import { ReplicationProgress } from './replication-progress.js';
+import type { Restart } from './restart-loss.js';
 import type { SavedHistory } from './saved-history.js';
 
 interface ObservedRestart extends Restart {
@@ -15,7 +15,7 @@ interface ObservedRestart extends Restart {
 
 export class GroupHistory {
   readonly lineage: GroupLineage;
-  readonly progress: Progress;
+  readonly progress: ReplicationProgress;
   /** The master's last restart, while it can still turn out to have lost data. */
   restart: ObservedRestart | null = null;
   /** When the master had last responded before the current connection to it. */
@@ -32,7 +32,7 @@ export class GroupHistory {
   constructor(saved: SavedHistory | null = null, nowMs = 0) {
     this.lineage = new GroupLineage(saved?.lineage);
     const samples = saved?.samples.map((sample) => ({ ...sample, atMs: nowMs + sample.atMs }));
-    this.progress = new Progress(this.lineage, samples);
+    this.progress = new ReplicationProgress(this.lineage, samples);
   }
 
   /** The master has been replaced. Its loss must not count against its successor, which would be replaced without ODOWN. */

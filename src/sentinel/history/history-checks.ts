@@ -1,13 +1,13 @@
 /** Derives a group's history from the INFO replies of its servers, and judges each server by it. */
 import { isAddress, joinHostPort } from '../instances/address.js';
 import { groupOf } from '../instances/instance.js';
-import type { Hello } from '../hello.js';
+import type { Hello } from '../hello-message.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 import type { Sentinel } from '../sentinel.js';
 import type { DatasetReport } from './dataset-report.js';
-import { overrideFor } from './overrides.js';
-import { hasMoreThan, isRecent } from './restart.js';
+import { overrideFor } from './override-hints.js';
+import { hasMoreThan, isRecent } from './restart-loss.js';
 import { groupRecordOf, serverFactsOf } from './server-facts.js';
 import {
   CURRENT,
@@ -19,8 +19,8 @@ import {
   PENDING,
   presumedPosition,
   type ServerFacts,
-  type Verdict,
-} from './verdict.js';
+  type HistoryVerdict,
+} from './history-verdict.js';
 
 /** A replica that responds later than this after a restart of the master may have been partitioned. */
 const PROMPT_REPORT_MS = 1000;
@@ -36,17 +36,17 @@ export class HistoryChecks {
   constructor(private readonly sentinel: HistoryContext) {}
 
   /** Processes the latest INFO of a server. */
-  noteReport(server: Server): void {
+  onReport(server: Server): void {
     const master = groupOf(server);
-    if (server.role === 'master') this.#noteRestart(server);
-    else this.#noteConnection(server);
+    if (server.role === 'master') this.#onRestart(server);
+    else this.#onReplicaConnected(server);
     this.#findHolders(master);
     if (!master.history.isMasterInDoubt) this.#extendHistory(master, server);
     this.review(master);
   }
 
   /** Processes a hello that a server has delivered. Returns whether it is from the group's own sentinels. */
-  noteHello(server: Server, hello: Hello): boolean {
+  onHello(server: Server, hello: Hello): boolean {
     const master = groupOf(server);
     const isOfName = hello.masterName === master.name;
     if (!this.sentinel.hasGuards || (isOfName && master.peers.has(hello.runId))) return true;
@@ -89,7 +89,7 @@ export class HistoryChecks {
       // The process has left the group, so its run id proves nothing any more.
       else if (facts.link === 'up' && replica.record?.runId === replica.runId) replica.record = null;
     }
-    this.sentinel.historyStore.noteChange(master);
+    this.sentinel.historyStore.recordChange(master);
   }
 
   /** Whether the server that now responds at an address may be sent REPLICAOF. */
@@ -102,7 +102,7 @@ export class HistoryChecks {
     return mayPromote(this.#verdictOn(master), false);
   }
 
-  #verdictOn(server: Server): Verdict {
+  #verdictOn(server: Server): HistoryVerdict {
     const { dataset, identifiedSinceMs } = server;
     if (!this.sentinel.hasGuards) return CURRENT;
     if (dataset === null || identifiedSinceMs === null) return PENDING;
@@ -113,7 +113,7 @@ export class HistoryChecks {
     return serverFactsOf(server, dataset, this.sentinel.masters.values(), this.sentinel.nowMs());
   }
 
-  #noteRestart(master: MonitoredMaster): void {
+  #onRestart(master: MonitoredMaster): void {
     const { history, dataset, record } = master;
     const { lineage, progress, restart: previous } = history;
     if (dataset === null || !this.sentinel.hasGuards) return;
@@ -133,7 +133,7 @@ export class HistoryChecks {
         wasConnected: earlier?.wasConnected ?? new Map<Replica, boolean>(),
         seenMs,
       };
-      for (const replica of master.replicas.values()) this.sentinel.reports.askSince(replica, seenMs);
+      for (const replica of master.replicas.values()) this.sentinel.reports.requestInfoSince(replica, seenMs);
     }
     // A server that follows one of its replicas has been replaced already.
     if (!isRecent(dataset) || facts.follows === 'group' || master.isDurable) history.restart = null;
@@ -143,7 +143,7 @@ export class HistoryChecks {
    * Records whether a replica had the stream until the master's restart. Only its first report counts, because a partitioned link also ends
    * when the partition heals.
    */
-  #noteConnection(replica: Replica): void {
+  #onReplicaConnected(replica: Replica): void {
     const { restart } = replica.master.history;
     if (restart === null || restart.wasConnected.has(replica) || (replica.infoAsOfMs ?? 0) < restart.seenMs)
       return;
@@ -241,7 +241,7 @@ export class HistoryChecks {
     server.record = { runId, configFile, keys, position, past: hasRejoined ? 'rejoined' : past };
   }
 
-  #setVerdict(replica: Replica, verdict: Verdict): void {
+  #setVerdict(replica: Replica, verdict: HistoryVerdict): void {
     const { master, verdict: before } = replica;
     replica.verdict = verdict;
     if (verdict.kind === before.kind) return;

@@ -29,7 +29,7 @@ export class HistoryStore {
     return [...this.sentinel.masters.values()].flatMap(({ history }) => history.line ?? []);
   }
 
-  noteChange(master: MonitoredMaster): void {
+  recordChange(master: MonitoredMaster): void {
     const { history, servers, suspected } = master;
     const { lineage, progress } = history;
     if (!this.sentinel.hasGuards || progress.latest === null) return;
@@ -48,7 +48,7 @@ export class HistoryStore {
   flush(): void {
     for (const master of this.sentinel.masters.values()) {
       master.history.signature = '';
-      this.noteChange(master);
+      this.recordChange(master);
     }
     if (this.#timer !== null) this.sentinel.store.save();
   }

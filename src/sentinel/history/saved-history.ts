@@ -3,7 +3,7 @@
  * Redis Sentinel must still be able to start from the file.
  */
 import * as v from 'valibot';
-import { parseJson } from '../../base/platform/json-shapes.js';
+import { parseJson } from '../../base/platform/json-schemas.js';
 import { ANNOTATION } from '../../base/config/rewriter.js';
 
 export const HISTORY_PREFIX = `${ANNOTATION}history `;

@@ -1,11 +1,11 @@
-/** A sentinel's knowledge of a server, as facts for verdict.ts. */
+/** A sentinel's knowledge of a server, as facts for history-verdict.ts. */
 import { isFormed } from '../instances/durable-report.js';
 import { addressOf, isAddress, sameAddress } from '../instances/address.js';
 import { groupOf } from '../instances/instance.js';
 import type { MonitoredMaster } from '../instances/master.js';
 import type { Replica } from '../instances/replica.js';
 import type { DatasetReport } from './dataset-report.js';
-import type { GroupRecord, ServerFacts } from './verdict.js';
+import type { GroupRecord, ServerFacts } from './history-verdict.js';
 
 /** How long a hello from outside the group claims a server. Sentinels publish a hello at least every six seconds. */
 const CLAIM_MS = 15_000;

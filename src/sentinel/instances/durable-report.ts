@@ -2,7 +2,7 @@
  * The fields of INFO that a server in durable mode adds: its state, its part in the group, and how much of the group's
  * history it has. docs/reference/durability.md explains durable groups.
  */
-import type { DurableData } from '../../failover/replica-ranking.js';
+import type { DurableReplicaInfo } from '../../failover/replica-ranking.js';
 import { parseTerm } from '../../failover/durable/term.js';
 import { parsePort } from './address.js';
 import type { ListedReplica } from './info-report.js';
@@ -15,7 +15,7 @@ export type DurableState = 'leading' | 'standing' | 'not-leading' | 'following' 
 
 const STATES: readonly string[] = ['leading', 'standing', 'not-leading', 'following', 'apart'];
 
-export interface DurableReport extends DurableData {
+export interface DurableReport extends DurableReplicaInfo {
   readonly state: DurableState;
   /** The id of the server's group; empty if it is in none. */
   readonly group: string;
@@ -30,7 +30,7 @@ export interface DurableReport extends DurableData {
   /** The members without the master, by the last record that the server has, and the replicas that wait for it to lead. */
   readonly replicas: readonly ListedReplica[];
   /** How many members must respond before one of them may become master. */
-  readonly answersNeeded: number;
+  readonly votesNeeded: number;
   /** Why the server last refused to become master; empty if it did not. */
   readonly refusal: string;
 }
@@ -55,7 +55,7 @@ export function parseDurableReport(fields: ReadonlyMap<string, string>): Durable
     replicas: ['durable_replicas', 'durable_replicas_waiting']
       .flatMap((name) => fields.get(name)?.split(',') ?? [])
       .flatMap(parseMember),
-    answersNeeded: count(fields.get('durable_answers_needed')),
+    votesNeeded: count(fields.get('durable_answers_needed')),
     refusal: fields.get('durable_refusal') ?? '',
   };
 }

@@ -19,7 +19,7 @@ import { joinHostPort, type InstanceAddress } from './address.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import { HELLO_CHANNEL } from '../../engine/server/hello-channel.js';
 import { PING_GAP_PER_MASTER_MS, pingGapMs, serverHelloGapMs, type Periods } from '../periods.js';
-import { FollowedAddress, type NameParts } from './followed-address.js';
+import { TrackedAddress, type NameResolution } from './tracked-address.js';
 
 /** An instance that uses the link. */
 export interface InstanceLinkOwner {
@@ -37,17 +37,17 @@ export interface InstanceLinkOwner {
   /** A connection was established or lost. */
   linkChanged(): void;
   /** The instance replied to PING. */
-  pinged(answer: PingAnswer): void;
+  pinged(response: PingResponse): void;
   helloReceived(payload: string): void;
 }
 
 /** A reply to PING. `alive` also ends the silence: the instance is loading, or has lost its own master. */
-export type PingAnswer =
+export type PingResponse =
   | { readonly kind: 'pong' }
   | { readonly kind: 'alive' }
   | { readonly kind: 'unacceptable'; readonly text: string };
 
-export interface LinkParts extends NameParts {
+export interface LinkDependencies extends NameResolution {
   readonly network: Network;
   readonly clock: { monotonicMs(): number };
   readonly timers: Timers;
@@ -76,7 +76,7 @@ const CONNECT_TIMEOUT_MS = 2000;
 const FIRST_RETRY_MS = 50;
 /** What each monitored master adds to the wait between two attempts to reach a suspected server, and the limit of the sum. */
 const RETRY_GAP_PER_MASTER_MS = 10;
-const LONGEST_RETRY_MS = 5000;
+const MAX_RETRY_MS = 5000;
 /** The wait between attempts while a restart is urgent, unless many masters are monitored. */
 const RESTART_RETRY_MS = 10;
 /** How long a replaced master is expected back, as after a restart by a service manager. */
@@ -106,8 +106,8 @@ export class InstanceLink {
   readonly owners = new Set<InstanceLinkOwner>();
   readonly suspicion: Suspicion;
   readonly refusals = new RefusedConnections();
-  readonly target: FollowedAddress;
-  readonly #parts: LinkParts;
+  readonly target: TrackedAddress;
+  readonly #dependencies: LinkDependencies;
   readonly #command = newChannel();
   readonly #subscription = newChannel();
   #closed = false;
@@ -126,13 +126,13 @@ export class InstanceLink {
   #loggedFailure = '';
   #expectedBackUntilMs = -Infinity;
 
-  constructor(address: InstanceAddress, parts: LinkParts) {
-    const nowMs = parts.clock.monotonicMs();
-    this.target = new FollowedAddress(address, parts, {
+  constructor(address: InstanceAddress, dependencies: LinkDependencies) {
+    const nowMs = dependencies.clock.monotonicMs();
+    this.target = new TrackedAddress(address, dependencies, {
       moved: (resolved) => this.#move(resolved),
       unresolved: () => this.#retryLookUp(),
     });
-    this.#parts = parts;
+    this.#dependencies = dependencies;
     this.suspicion = new Suspicion(nowMs);
     this.#lastPingMs = nowMs;
     this.#lastReplyMs = nowMs;
@@ -163,7 +163,7 @@ export class InstanceLink {
 
   /** Whether all needed connections are established. */
   get isComplete(): boolean {
-    return this.isUp && (!this.#parts.subscribes || this.#subscribed);
+    return this.isUp && (!this.#dependencies.subscribes || this.#subscribed);
   }
 
   /** When the present subscription was opened; -Infinity while it is not confirmed. */
@@ -205,12 +205,15 @@ export class InstanceLink {
     callback: ReplyCallback | null,
   ): boolean {
     if (!this.isUp) return false;
-    this.#parts.whenOnDisk(discloses, () => {
+    this.#dependencies.whenOnDisk(discloses, () => {
       const { link } = this.#command;
       if (link?.connected !== true) return;
-      if (this.#parts.masterCount() > 1) this.#corkForThisTurn(link);
+      if (this.#dependencies.masterCount() > 1) this.#corkForThisTurn(link);
       const isShared = this.owners.size > 1;
-      link.send([this.#parts.commandName(name), ...args], isShared ? this.#noting(callback) : callback);
+      link.send(
+        [this.#dependencies.commandName(name), ...args],
+        isShared ? this.#noting(callback) : callback,
+      );
     });
     return true;
   }
@@ -222,7 +225,7 @@ export class InstanceLink {
     if (this.#corked === link) return;
     this.#corked = link;
     link.cork();
-    this.#parts.timers.endOfTurn(() => {
+    this.#dependencies.timers.endOfTurn(() => {
       if (this.#corked === link) this.#corked = null;
       link.uncork();
     });
@@ -232,7 +235,7 @@ export class InstanceLink {
   #noting(callback: ReplyCallback | null): ReplyCallback {
     return (reply) => {
       if (this.#isPingAccepted && !(reply instanceof ReplyError))
-        this.suspicion.heard(this.#parts.clock.monotonicMs());
+        this.suspicion.onData(this.#dependencies.clock.monotonicMs());
       callback?.(reply);
     };
   }
@@ -255,7 +258,7 @@ export class InstanceLink {
   }
 
   #disconnect(delayMs: number): void {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#dependencies.clock.monotonicMs();
     for (const channel of [this.#command, this.#subscription]) {
       channel.link?.close();
       channel.link = null;
@@ -263,13 +266,13 @@ export class InstanceLink {
     }
     this.#subscribed = false;
     this.#pingsPending = 0;
-    this.suspicion.broken(nowMs);
+    this.suspicion.onDisconnect(nowMs);
     this.#notifyOwners();
   }
 
   /** Restarts the measurement of silence, and reconnects after `delayMs`. */
   restart(delayMs: number): void {
-    this.suspicion.restart(this.#parts.clock.monotonicMs());
+    this.suspicion.restart(this.#dependencies.clock.monotonicMs());
     this.refusals.restart();
     this.#loggedFailure = '';
     this.reconnect(delayMs);
@@ -279,7 +282,7 @@ export class InstanceLink {
    * The server has a new process, so a subscription to the former one is replaced. After a power failure the subscription gets no TCP
    * reset, because it sends nothing.
    */
-  noteReboot(): void {
+  onReboot(): void {
     const subscription = this.#subscription;
     if (subscription.link === null || subscription.sinceMs >= this.#brokenMs) return;
     subscription.link.close();
@@ -292,16 +295,16 @@ export class InstanceLink {
    */
   expectFailure(): void {
     const waitMs = this.#sparingRetryMs();
-    if (waitMs < this.#parts.periods.pingMs) return;
+    if (waitMs < this.#dependencies.periods.pingMs) return;
     this.#command.failures = 1;
-    this.#command.nextAttemptMs = this.#parts.clock.monotonicMs() + waitMs;
+    this.#command.nextAttemptMs = this.#dependencies.clock.monotonicMs() + waitMs;
   }
 
   /**
    * Keeps the backoff of a new link to a replaced master short, because that server accepts writes from its restart until its correction.
    */
   expectReturn(): void {
-    this.#expectedBackUntilMs = this.#parts.clock.monotonicMs() + RETURN_WINDOW_MS;
+    this.#expectedBackUntilMs = this.#dependencies.clock.monotonicMs() + RETURN_WINDOW_MS;
   }
 
   /** Closes the link for good. */
@@ -337,17 +340,17 @@ export class InstanceLink {
   }
 
   #pingGapMs(): number {
-    const { periods, masterCount } = this.#parts;
+    const { periods, masterCount } = this.#dependencies;
     const role = this.owners.values().next().value?.role ?? 'master';
     return pingGapMs(periods, this.#shortestDownAfterMs(), masterCount() * PING_GAP_PER_MASTER_MS[role]);
   }
 
   /** Whether to keep the subscription open. While connections to a server fail, attempts for the command connection are enough. */
   get #needsSubscription(): boolean {
-    if (!this.#parts.subscribes || this.address.ip === '') return false;
+    if (!this.#dependencies.subscribes || this.address.ip === '') return false;
     if (this.#subscription.link !== null || this.isUp) return true;
     // The first attempt after a loss is for both connections, unless many masters may be lost simultaneously.
-    return this.#command.failures <= (this.#parts.masterCount() > 1 ? 0 : 1);
+    return this.#command.failures <= (this.#dependencies.masterCount() > 1 ? 0 : 1);
   }
 
   #shortestDownAfterMs(): number {
@@ -362,24 +365,24 @@ export class InstanceLink {
     if (channel.link === null) return channel.nextAttemptMs;
     if (channel.link.connected) return deadMs;
     // A busy instance is slow to complete a handshake, and each new attempt would give it more work.
-    const patienceMs = channel.link.isShakingHands ? this.#parts.periods.minLinkReconnectMs : 0;
-    return channel.sinceMs + Math.max(CONNECT_TIMEOUT_MS, patienceMs);
+    const timeoutMs = channel.link.isShakingHands ? this.#dependencies.periods.minLinkReconnectMs : 0;
+    return channel.sinceMs + Math.max(CONNECT_TIMEOUT_MS, timeoutMs);
   }
 
   /** When a connection without replies is replaced: the network path may be dead while the instance is not. */
   #commandDeadMs(): number {
     const silentSinceMs = this.suspicion.silentSinceMs;
     if (silentSinceMs === null) return Infinity;
-    const patienceMs = this.#shortestDownAfterMs() / 2;
+    const timeoutMs = this.#shortestDownAfterMs() / 2;
     return Math.max(
-      this.#command.sinceMs + this.#parts.periods.minLinkReconnectMs,
-      silentSinceMs + patienceMs,
-      this.#lastReplyMs + patienceMs,
+      this.#command.sinceMs + this.#dependencies.periods.minLinkReconnectMs,
+      silentSinceMs + timeoutMs,
+      this.#lastReplyMs + timeoutMs,
     );
   }
 
   #subscriptionDeadMs(): number {
-    const { periods, masterCount } = this.#parts;
+    const { periods, masterCount } = this.#dependencies;
     return Math.max(
       this.#subscription.sinceMs + periods.minLinkReconnectMs,
       this.#lastMessageMs + SILENT_PUBLISH_PERIODS * serverHelloGapMs(periods, masterCount()),
@@ -404,7 +407,7 @@ export class InstanceLink {
   }
 
   #retryLookUp(): void {
-    this.#command.sinceMs = this.#parts.clock.monotonicMs();
+    this.#command.sinceMs = this.#dependencies.clock.monotonicMs();
     this.#planAttempt(this.#command);
     this.#notifyOwners();
   }
@@ -412,8 +415,8 @@ export class InstanceLink {
   #openCommandLink(): void {
     const link = this.#open(this.#command, {
       onConnect: () => {
-        this.#command.sinceMs = this.#parts.clock.monotonicMs();
-        this.refusals.accepted();
+        this.#command.sinceMs = this.#dependencies.clock.monotonicMs();
+        this.refusals.onAccepted();
         for (const owner of this.owners) owner.linkUp();
         this.#notifyOwners();
       },
@@ -426,12 +429,12 @@ export class InstanceLink {
   #openSubscription(): void {
     const link = this.#open(this.#subscription, {
       onConnect: () => {
-        this.#subscription.sinceMs = this.#parts.clock.monotonicMs();
+        this.#subscription.sinceMs = this.#dependencies.clock.monotonicMs();
         this.#lastMessageMs = this.#subscription.sinceMs;
         this.#notifyOwners();
       },
       onClose: (error) => this.#lost(this.#subscription, error),
-      onMessage: (reply) => this.#takeMessage(reply),
+      onMessage: (reply) => this.#onMessage(reply),
     });
     this.#introduce(link, 'pubsub');
     link.subscribe([HELLO_CHANNEL]);
@@ -439,17 +442,17 @@ export class InstanceLink {
 
   #open(channel: Channel, owner: ConstructorParameters<typeof CommandLink>[3]): CommandLink {
     const { port } = this.address;
-    const host = this.#parts.hostToConnect(this.address);
-    const sourceAddress = this.#parts.sourceAddress();
+    const host = this.#dependencies.hostToConnect(this.address);
+    const sourceAddress = this.#dependencies.sourceAddress();
     const options = sourceAddress === undefined ? {} : { sourceAddress };
-    const link = new CommandLink(this.#parts.network, { host, port }, options, owner);
+    const link = new CommandLink(this.#dependencies.network, { host, port }, options, owner);
     channel.link = link;
-    channel.sinceMs = this.#parts.clock.monotonicMs();
+    channel.sinceMs = this.#dependencies.clock.monotonicMs();
     return link;
   }
 
-  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub', auth = this.#parts.credentials()): void {
-    const { commandName, clientName } = this.#parts;
+  #introduce(link: CommandLink, kind: 'cmd' | 'pubsub', auth = this.#dependencies.credentials()): void {
+    const { commandName, clientName } = this.#dependencies;
     if (auth !== null) link.send([commandName('AUTH'), ...auth], null);
     link.send([commandName('CLIENT'), 'SETNAME', `${clientName}-${kind}`], null);
   }
@@ -457,30 +460,30 @@ export class InstanceLink {
   #ping(): void {
     const { link } = this.#command;
     if (link === null) return;
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#dependencies.clock.monotonicMs();
     this.#lastPingMs = nowMs;
     this.#pingsPending++;
-    this.suspicion.probed(nowMs);
-    link.send([this.#parts.commandName('PING')], (reply) => this.#takePong(reply));
+    this.suspicion.onProbeSent(nowMs);
+    link.send([this.#dependencies.commandName('PING')], (reply) => this.#onPong(reply));
   }
 
-  #takePong(reply: Reply): void {
-    const nowMs = this.#parts.clock.monotonicMs();
+  #onPong(reply: Reply): void {
+    const nowMs = this.#dependencies.clock.monotonicMs();
     this.#pingsPending--;
     this.#lastReplyMs = nowMs;
     this.#command.failures = 0;
     this.#loggedFailure = '';
     this.#expectedBackUntilMs = -Infinity;
-    this.refusals.answered();
-    if (this.#parts.subscribes) this.target.check(nowMs, this.#command.sinceMs);
-    const answer = pingAnswer(reply);
-    this.#isPingAccepted = answer.kind !== 'unacceptable';
-    if (this.#isPingAccepted) this.suspicion.alive(nowMs);
-    for (const owner of this.owners) owner.pinged(answer);
+    this.refusals.onReply();
+    if (this.#dependencies.subscribes) this.target.check(nowMs, this.#command.sinceMs);
+    const response = pingResponse(reply);
+    this.#isPingAccepted = response.kind !== 'unacceptable';
+    if (this.#isPingAccepted) this.suspicion.onReply(nowMs);
+    for (const owner of this.owners) owner.pinged(response);
   }
 
-  #takeMessage(reply: Reply): void {
-    this.#lastMessageMs = this.#parts.clock.monotonicMs();
+  #onMessage(reply: Reply): void {
+    this.#lastMessageMs = this.#dependencies.clock.monotonicMs();
     if (reply instanceof ReplyError) {
       // The instance refuses the subscription, but may permit it later.
       this.#logFailure(`refuses the subscription to hello messages: ${reply.message}`);
@@ -502,15 +505,15 @@ export class InstanceLink {
   }
 
   #lost(channel: Channel, error: Error | null): void {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#dependencies.clock.monotonicMs();
     const worked = channel.failures === 0;
     channel.link = null;
     if (channel === this.#subscription) this.#subscribed = false;
     if (channel === this.#command) {
       if (worked) this.#brokenMs = nowMs;
       this.#pingsPending = 0;
-      this.suspicion.broken(nowMs);
-      this.refusals.lost(nowMs, isConnectionRefused(error));
+      this.suspicion.onDisconnect(nowMs);
+      this.refusals.onConnectionLost(nowMs, isConnectionRefused(error));
     }
     if (error !== null && !worked) this.#logFailure(`connection: ${error.message}`);
     channel.sinceMs = nowMs;
@@ -531,11 +534,13 @@ export class InstanceLink {
     const waitMs =
       channel.failures === 0 ? this.#firstWaitMs() : secondWaitMs * 2 ** Math.min(channel.failures - 1, 10);
     channel.failures++;
-    const { periods } = this.#parts;
+    const { periods } = this.#dependencies;
     const usualMs = Math.min(waitMs, periods.pingMs);
     const sparingMs = this.#sparingRetryMs();
     const isSpared =
-      sparingMs > periods.pingMs && this.#parts.subscribes && this.#isLostAt(channel.sinceMs + usualMs);
+      sparingMs > periods.pingMs &&
+      this.#dependencies.subscribes &&
+      this.#isLostAt(channel.sinceMs + usualMs);
     channel.nextAttemptMs = channel.sinceMs + (isSpared ? sparingMs : usualMs);
   }
 
@@ -550,7 +555,7 @@ export class InstanceLink {
   }
 
   #sparingRetryMs(): number {
-    return Math.min(this.#parts.masterCount() * RETRY_GAP_PER_MASTER_MS, LONGEST_RETRY_MS);
+    return Math.min(this.#dependencies.masterCount() * RETRY_GAP_PER_MASTER_MS, MAX_RETRY_MS);
   }
 
   #isLostAt(timeMs: number): boolean {
@@ -562,14 +567,14 @@ export class InstanceLink {
    * behind the sentinels' handshakes. So the sentinels reconnect a moment later.
    */
   #firstWaitMs(): number {
-    const { subscribes, usesTls } = this.#parts;
+    const { subscribes, usesTls } = this.#dependencies;
     return subscribes && usesTls() ? this.#pingGapMs() : 0;
   }
 
   #logFailure(what: string): void {
     if (what === this.#loggedFailure) return;
     this.#loggedFailure = what;
-    this.#parts.log.verbose(`${joinHostPort(this.address.host, this.address.port)} ${what}`);
+    this.#dependencies.log.verbose(`${joinHostPort(this.address.host, this.address.port)} ${what}`);
   }
 
   #notifyOwners(): void {
@@ -577,7 +582,7 @@ export class InstanceLink {
   }
 }
 
-function pingAnswer(reply: Reply): PingAnswer {
+function pingResponse(reply: Reply): PingResponse {
   const text = reply instanceof ReplyError ? reply.message : typeof reply === 'string' ? reply : '';
   if (text.startsWith('PONG')) return { kind: 'pong' };
   if (text.startsWith('LOADING') || text.startsWith('MASTERDOWN')) return { kind: 'alive' };

@@ -6,7 +6,7 @@
 import type { ReplyCallback } from '../../client/command-link.js';
 import type { PeerReference, PeerRole } from '../../failover/identity.js';
 import { announcedHost, type InstanceAddress } from './address.js';
-import type { InstanceLink, InstanceLinkOwner, PingAnswer } from './instance-link.js';
+import type { InstanceLink, InstanceLinkOwner, PingResponse } from './instance-link.js';
 import type { Disclosure } from '../configuration/persistent-state.js';
 import type { SentinelOptions } from '../configuration/configuration.js';
 import type { MonitoredMaster } from './master.js';
@@ -28,7 +28,7 @@ export interface InstanceWatcher {
   resolved(instance: WatchedInstance): void;
   linkUp(instance: WatchedInstance): void;
   linkChanged(instance: WatchedInstance): void;
-  pinged(instance: WatchedInstance, answer: PingAnswer): void;
+  pinged(instance: WatchedInstance, response: PingResponse): void;
   helloReceived(instance: WatchedInstance, payload: string): void;
 }
 
@@ -51,7 +51,7 @@ export abstract class Instance implements InstanceLinkOwner {
   lastHelloMs: number | null = null;
   scriptKillSent = false;
   /** The error code of the instance's last unacceptable reply to PING; empty after an acceptable one. */
-  pingProblem = '';
+  pingError = '';
 
   /** This instance with its precise type. */
   protected abstract get self(): WatchedInstance;
@@ -128,8 +128,8 @@ export abstract class Instance implements InstanceLinkOwner {
     this.watcher.linkChanged(this.self);
   }
 
-  pinged(answer: PingAnswer): void {
-    this.watcher.pinged(this.self, answer);
+  pinged(response: PingResponse): void {
+    this.watcher.pinged(this.self, response);
   }
 
   helloReceived(payload: string): void {

@@ -1,10 +1,10 @@
 /** A loopback address leads to another server on each machine, so a sentinel must not give one to a remote replica. */
-import { leadsToOwnMachine } from '../../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../../base/platform/numeric-address.js';
 import type { InstanceAddress } from './address.js';
 import type { Instance } from './instance.js';
 
 export function isLoopback({ host, ip }: InstanceAddress): boolean {
-  return leadsToOwnMachine(ip === '' ? host : ip);
+  return isLocalMachineHost(ip === '' ? host : ip);
 }
 
 /**
@@ -21,5 +21,5 @@ export function isUnreachableFrom(
   target: InstanceAddress,
   byName: boolean,
 ): boolean {
-  return (byName ? leadsToOwnMachine(target.host) : isLoopback(target)) && isRemote(server);
+  return (byName ? isLocalMachineHost(target.host) : isLoopback(target)) && isRemote(server);
 }

@@ -2,7 +2,7 @@
  * A monitored master and its group: settings, replicas, other sentinels, the agreement on its failure, and the failover
  * that is under way.
  */
-import { Agreement, FailureReports } from '../../failover/agreement.js';
+import { FailureAgreement, FailureReports } from '../../failover/failure-agreement.js';
 import { EarlySuspicion, UNPROVEN, type Verdict } from '../../failover/early-suspicion.js';
 import { NO_EPOCH, type Epoch } from '../../failover/epoch.js';
 import type { Election } from '../../failover/election.js';
@@ -11,9 +11,9 @@ import type { Leadership } from '../../failover/leadership.js';
 import type { EligibilityLimits } from '../../failover/replica-ranking.js';
 import { isAddress, sameAddress, type InstanceAddress } from './address.js';
 import { earlier } from '../instance-scheduler.js';
-import { OutlookLog } from '../failover/durable-outlook.js';
+import { ReadinessLog } from '../failover/durable-readiness.js';
 import { GroupHistory } from '../history/group-history.js';
-import { MAX_LAG_FACTOR } from '../history/verdict.js';
+import { MAX_LAG_FACTOR } from '../history/history-verdict.js';
 import type { DisclosedConfiguration } from '../configuration/persistent-state.js';
 import type { MasterConfiguration } from '../configuration/configuration.js';
 import type { MasterSettings } from '../configuration/master-settings.js';
@@ -27,7 +27,7 @@ import type { Replica } from './replica.js';
 import { ServerInstance } from './server-instance.js';
 
 /** The failure reports of peers stay valid for this many periods of `ask-period`. */
-const ANSWER_VALIDITY_PERIODS = 5;
+const REPORT_VALIDITY_PERIODS = 5;
 /** A replica that has not replied for this many ping periods is not promoted. */
 const MAX_SILENT_PING_PERIODS = 5;
 const MAX_INFO_AGE_PERIODS = 3;
@@ -57,7 +57,7 @@ export class MonitoredMaster extends ServerInstance {
   /** The peers that report the master as down. */
   readonly reports: FailureReports;
   /** ODOWN. */
-  readonly agreement = new Agreement('lapses');
+  readonly agreement = new FailureAgreement('lapses');
   readonly earlySuspicion = new EarlySuspicion();
   readonly election: Election;
   /** The failover that this sentinel leads; null without one. */
@@ -71,7 +71,7 @@ export class MonitoredMaster extends ServerInstance {
   private priority: number | null = null;
   /** The last published reason against a failover. Repetitions are not published. */
   publishedHold = '';
-  readonly outlookLog = new OutlookLog();
+  readonly readinessLog = new ReadinessLog();
 
   constructor(
     watcher: InstanceWatcher,
@@ -86,7 +86,7 @@ export class MonitoredMaster extends ServerInstance {
     this.watcher = watcher;
     this.name = name;
     this.settings = settings;
-    this.reports = new FailureReports(() => ANSWER_VALIDITY_PERIODS * periods.askMs);
+    this.reports = new FailureReports(() => REPORT_VALIDITY_PERIODS * periods.askMs);
     this.election = makeElection(name);
   }
 
@@ -126,8 +126,8 @@ export class MonitoredMaster extends ServerInstance {
   get verdict(): Verdict {
     const sinceMs = this.refusedSinceMs;
     if (sinceMs === null) return UNPROVEN;
-    const testimonies = Array.from(this.replicas.values(), (replica) => replica.testimony(sinceMs));
-    return this.earlySuspicion.judge(sinceMs, testimonies, this.suspected);
+    const linkReports = Array.from(this.replicas.values(), (replica) => replica.linkReport(sinceMs));
+    return this.earlySuspicion.evaluate(sinceMs, linkReports, this.suspected);
   }
 
   /** Whether this sentinel asks for votes or leads a failover. */
@@ -164,11 +164,11 @@ export class MonitoredMaster extends ServerInstance {
    */
   get isDurable(): boolean {
     if (hasMembers(this.durable)) return true;
-    const isPlain = this.infoAtMs !== null && this.durable === null;
+    const isNonDurable = this.infoAtMs !== null && this.durable === null;
     for (const { durable, masterLinkDownMs, suspected, infoAtMs } of this.replicas.values()) {
       // The mode may have been switched off since the last report of a replica that is down.
-      if (isPlain && suspected && (infoAtMs ?? 0) < (this.infoAsOfMs ?? 0)) continue;
-      if (hasMembers(durable) || (durable !== null && masterLinkDownMs < 0 && !isPlain)) return true;
+      if (isNonDurable && suspected && (infoAtMs ?? 0) < (this.infoAsOfMs ?? 0)) continue;
+      if (hasMembers(durable) || (durable !== null && masterLinkDownMs < 0 && !isNonDurable)) return true;
     }
     return false;
   }
@@ -178,16 +178,16 @@ export class MonitoredMaster extends ServerInstance {
    * it master.
    */
   get successor(): Replica | null {
-    return this.leadingReplica ?? this.plainSuccessor;
+    return this.leadingReplica ?? this.nonDurableSuccessor;
   }
 
   /** The server that this one follows, if it is a master that has continued this one's history, as after FAILOVER. */
-  private get plainSuccessor(): Replica | null {
+  private get nonDurableSuccessor(): Replica | null {
     if (this.reportedRole === 'master' || this.isDurable) return null;
-    const ownId = this.replicationIds.slice(0, 1);
+    const currentId = this.replicationIds.slice(0, 1);
     for (const replica of this.replicas.values()) {
       if (replica.reportedRole !== 'master' || replica.suspected || !replica.link.isUp) continue;
-      if (this.follows(replica.address) && replica.hasHistory(ownId)) return replica;
+      if (this.follows(replica.address) && replica.hasHistory(currentId)) return replica;
     }
     return null;
   }
@@ -234,7 +234,7 @@ export class MonitoredMaster extends ServerInstance {
 
   /** This sentinel lacks the master's response, and the others may reach it. Its group may have formed since its last report. */
   get mayHaveNews(): boolean {
-    return (this.infoAsked > 0 || !this.link.isUp) && !this.agreement.holds;
+    return (this.pendingInfoCount > 0 || !this.link.isUp) && !this.agreement.holds;
   }
 
   /** Whether a server has come back empty and is outside the group that has the data, even if that group is out of reach. */
@@ -248,10 +248,10 @@ export class MonitoredMaster extends ServerInstance {
    * switched on while two servers are masters.
    */
   isOfSecondGroup({ group }: DurableReport): boolean {
-    const own = this.durable?.group;
-    if (group === own) return false;
+    const groupId = this.durable?.group;
+    if (group === groupId) return false;
     // The master's last report alone may be from before the mode was switched off and on.
-    return [...this.replicas.values()].some(({ durable }) => isFormed(durable) && durable?.group === own);
+    return [...this.replicas.values()].some(({ durable }) => isFormed(durable) && durable?.group === groupId);
   }
 
   /** Whether replicas are members of another group than this server, and that group may be the one with the data. */
@@ -325,8 +325,8 @@ export class MonitoredMaster extends ServerInstance {
     );
   }
 
-  take(report: InfoReport, text: string, askedMs: number, nowMs: number): void {
-    this.takeReport(report, text, askedMs, nowMs);
+  applyInfo(report: InfoReport, text: string, requestedAtMs: number, nowMs: number): void {
+    this.applyCommonInfo(report, text, requestedAtMs, nowMs);
     this.priority = report.priority;
     const isUnformed = report.durable !== null && !isFormed(report.durable);
     this.unformedSinceMs = isUnformed ? (this.unformedSinceMs ?? nowMs) : null;

@@ -1,5 +1,5 @@
 /** Another sentinel that watches the same master. */
-import type { Elector } from '../../failover/election-steps.js';
+import type { Elector } from '../../failover/election-types.js';
 import { NO_EPOCH } from '../../failover/epoch.js';
 import type { NodeId } from '../../failover/identity.js';
 import type { Vote } from '../../failover/vote-ledger.js';
@@ -34,16 +34,16 @@ export class Peer extends Instance {
   undisputedSinceMs: number;
   lastHelloReceivedMs: number;
   /** When the peer was last queried about the master; null if it was not during this suspicion. */
-  askedMs: number | null = null;
+  queriedAtMs: number | null = null;
   /** A reply to a down query is pending. */
-  asking = false;
+  isQueryPending = false;
   /** The peer has queried this sentinel, so its own opinion may have changed, and it is queried soon. */
   prompted = false;
   /** When the peer last replied to a down query. */
-  answeredMs: number | null = null;
+  respondedAtMs: number | null = null;
   vote: Vote = { epoch: NO_EPOCH, candidate: null };
   /** The `run_id` of the process that last responded at this address, and the sequence number of that response among all peers'. */
-  process: { readonly id: string; readonly order: number } | null = null;
+  process: { readonly id: string; readonly sequence: number } | null = null;
 
   constructor(master: MonitoredMaster, link: InstanceLink, runId: NodeId, nowMs: number) {
     super(master.watcher, link);
@@ -74,11 +74,11 @@ export class Peer extends Instance {
    */
   get countedId(): NodeId {
     if (this.process === null) return this.runId;
-    let { order } = this.process;
+    let { sequence } = this.process;
     let id = this.runId;
     for (const { process, runId } of this.master.peers.values()) {
-      if (process?.id !== this.process.id || process.order >= order) continue;
-      order = process.order;
+      if (process?.id !== this.process.id || process.sequence >= sequence) continue;
+      sequence = process.sequence;
       id = runId;
     }
     return id;

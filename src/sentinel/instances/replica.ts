@@ -1,10 +1,10 @@
 /** A replica of a monitored master. */
-import type { Testimony } from '../../failover/early-suspicion.js';
-import type { DurableData, ReplicaFacts } from '../../failover/replica-ranking.js';
-import { leadsToOwnMachine } from '../../base/platform/numeric-address.js';
+import type { ReplicaLinkReport } from '../../failover/early-suspicion.js';
+import type { DurableReplicaInfo, ReplicaFacts } from '../../failover/replica-ranking.js';
+import { isLocalMachineHost } from '../../base/platform/numeric-address.js';
 import { toLowerAscii } from '../../base/resp/ascii.js';
-import { promotionOverride } from '../history/overrides.js';
-import { CURRENT, mayPromote, type Verdict } from '../history/verdict.js';
+import { promotionOverride } from '../history/override-hints.js';
+import { CURRENT, mayPromote, type HistoryVerdict } from '../history/history-verdict.js';
 import { addressOf, isAddress, joinHostPort, type InstanceAddress } from './address.js';
 import type { InfoReport } from './info-report.js';
 import type { InstanceLink } from './instance-link.js';
@@ -13,7 +13,7 @@ import type { MonitoredMaster } from './master.js';
 import { ServerInstance } from './server-instance.js';
 
 const DEFAULT_PRIORITY = 100;
-const STRANGER: DurableData = { isMember: false, historyTerm: null };
+const STRANGER: DurableReplicaInfo = { isMember: false, historyTerm: null };
 
 export class Replica extends ServerInstance {
   readonly role = 'replica';
@@ -38,7 +38,7 @@ export class Replica extends ServerInstance {
   /** The server was replaced as master because it had come back empty, and has not followed the new one yet. */
   cameBackEmpty = false;
   /** Whose data the replica has, by its last INFO. */
-  verdict: Verdict = CURRENT;
+  verdict: HistoryVerdict = CURRENT;
   /** The replica's ids or its master show that it is the group's. */
   isProven = false;
   /** The generation of the replica's data, as in {@link ReplicaFacts}. */
@@ -93,7 +93,7 @@ export class Replica extends ServerInstance {
   /** Another candidate is on another machine, and could not follow this one at its loopback address. */
   get isUnreachableForOthers(): boolean {
     return (
-      leadsToOwnMachine(this.host) &&
+      isLocalMachineHost(this.host) &&
       [...this.master.replicas.values()].some(
         (other) => isRemote(other) && !other.suspected && other.priority !== 0,
       )
@@ -101,7 +101,7 @@ export class Replica extends ServerInstance {
   }
 
   /** The server was a second master, and now follows a server that has continued its history, which is a second master in turn. */
-  get hasHandedOver(): boolean {
+  get hasSwitchedOver(): boolean {
     const { master } = this;
     const [id, formerId] = this.replicationIds;
     const isContinued = this.reportedRole === 'replica' && this.masterLinkUp && formerId === this.idAsMaster;
@@ -124,7 +124,7 @@ export class Replica extends ServerInstance {
   }
 
   /** What the replica has reported about its link to the master, in INFO that was requested at `sinceMs` or later. */
-  testimony(sinceMs: number): Testimony {
+  linkReport(sinceMs: number): ReplicaLinkReport {
     if (this.suspected) return 'none';
     if (this.infoAsOfMs === null || this.infoAsOfMs < sinceMs) return this.link.isUp ? 'awaited' : 'none';
     if (!this.follows(this.master.address)) return 'none';
@@ -136,8 +136,8 @@ export class Replica extends ServerInstance {
     return this.replicationIds.some((id) => ids.includes(id));
   }
 
-  take(report: InfoReport, text: string, askedMs: number, nowMs: number): void {
-    this.takeReport(report, text, askedMs, nowMs);
+  applyInfo(report: InfoReport, text: string, requestedAtMs: number, nowMs: number): void {
+    this.applyCommonInfo(report, text, requestedAtMs, nowMs);
     this.masterLinkDownMs = report.masterLinkDownMs;
     this.reportsRefusal = report.refusesMaster;
     this.isUnsynchronised = report.isUnsynchronised;
@@ -168,11 +168,11 @@ export class Replica extends ServerInstance {
    * When the replica last responded. A busy sentinel may be late with its PING, so a reply to INFO counts too, unless the replica rejects
    * PING.
    */
-  private lastSignMs(awaitsOrder: boolean): number {
-    const { lastSignMs } = this.link.suspicion;
-    return this.pingProblem === '' || awaitsOrder
-      ? Math.max(lastSignMs, this.infoAtMs ?? lastSignMs)
-      : lastSignMs;
+  private lastReplyMs(awaitsForcedPromotion: boolean): number {
+    const { lastReplyMs } = this.link.suspicion;
+    return this.pingError === '' || awaitsForcedPromotion
+      ? Math.max(lastReplyMs, this.infoAtMs ?? lastReplyMs)
+      : lastReplyMs;
   }
 
   /**
@@ -180,16 +180,16 @@ export class Replica extends ServerInstance {
    * @param acceptsLoss a former master that cannot win its election rejects PING, and may have the most data
    */
   facts(nowMs: number, memoryMs: number, acceptsLoss = false): ReplicaFacts {
-    const awaitsOrder = acceptsLoss && this.pingProblem === 'NOTLEADING' && this.link.isUp;
+    const awaitsForcedPromotion = acceptsLoss && this.pingError === 'NOTLEADING' && this.link.isUp;
     // A replica that was behind may catch up at any moment, so the sentinel tries it again. While a durable group is still forming,
     // sentinels do not pause between attempts. There the refusal counts, or they would start epochs without end.
-    const isAskedAgain =
+    const isRetried =
       this.promotionRefused?.isOnlyBehind === true && (this.master.isDurable || this.durable === null);
-    const refused = isAskedAgain ? null : this.promotionRefused;
+    const refused = isRetried ? null : this.promotionRefused;
     const { settings } = this.master;
     const isOverridden = acceptsLoss && this.isUnsynchronised && this.durable === null;
     // The members of a durable group know each other's addresses themselves.
-    const addressProblem =
+    const addressError =
       this.durable === null && this.isUnreachableForOthers
         ? 'other machines cannot reach its loopback address'
         : null;
@@ -201,13 +201,13 @@ export class Replica extends ServerInstance {
       historyProblem: this.historyProblem(acceptsLoss),
       isInPreferredZone: this.zone !== '' && this.zone === settings.preferredZone,
       offset: this.offset,
-      suspected: this.suspected && !awaitsOrder,
+      suspected: this.suspected && !awaitsForcedPromotion,
       connected: this.link.isUp,
-      silentMs: nowMs - this.lastSignMs(awaitsOrder),
+      silentMs: nowMs - this.lastReplyMs(awaitsForcedPromotion),
       infoAgeMs: this.infoAsOfMs === null || this.isAwaited ? null : nowMs - this.infoAsOfMs,
       masterLinkDownMs: this.masterLinkDownMs,
       dataGeneration: this.lacksKeptData(acceptsLoss) ? 0 : this.dataGeneration,
-      promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : addressProblem,
+      promotionRefused: refused !== null && nowMs - refused.atMs < memoryMs ? refused.text : addressError,
       durable: this.durableData,
     };
   }
@@ -231,7 +231,7 @@ export class Replica extends ServerInstance {
     return this.isOutsider ? verdict.reason : `${verdict.reason} (${promotionOverride(master.name)})`;
   }
 
-  private get durableData(): DurableData | null {
+  private get durableData(): DurableReplicaInfo | null {
     const { master, durable } = this;
     if (master.isStranger(this)) return STRANGER;
     return durable !== null && master.isOfSecondGroup(durable) ? { ...durable, isMember: false } : durable;

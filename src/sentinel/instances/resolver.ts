@@ -7,7 +7,7 @@ import type { SentinelOptions } from '../configuration/configuration.js';
 
 /** Peers can send any number of names. Beyond this number the oldest one is forgotten. */
 const MAX_NAMES = 10_000;
-const MOST_CHECKED_NAMES = 30;
+const MAX_CHECKED_NAMES = 30;
 /** For this long a name server may return the former address of a machine. */
 export const STALE_NAME_MS = 300_000;
 
@@ -57,7 +57,11 @@ export class Resolver {
     this.network.resolve(host, (error, first, isLastKnown, ips) => {
       // A name server may give the addresses in another order each time, which is no move.
       const ip = ips.find((each) => each === this.#last.get(host)?.ip) ?? first;
-      this.#note(host, { ip, hasFailed: error !== null || isLastKnown, hasSeveralIps: ips.length > 1 });
+      this.#recordLookup(host, {
+        ip,
+        hasFailed: error !== null || isLastKnown,
+        hasSeveralIps: ips.length > 1,
+      });
       callback(error === null ? withIp(address, ip) : null);
     });
   }
@@ -81,7 +85,7 @@ export class Resolver {
    */
   #checkOthers(failing: string): void {
     const others = [...this.#last].filter(([host, { hasFailed }]) => host !== failing && !hasFailed);
-    for (const [host] of others.slice(-MOST_CHECKED_NAMES)) {
+    for (const [host] of others.slice(-MAX_CHECKED_NAMES)) {
       this.network.resolve(host, (_error, _ip, isLastKnown) => {
         const last = this.#last.get(host);
         if (last !== undefined && isLastKnown) this.#last.set(host, { ...last, hasFailed: true });
@@ -89,7 +93,7 @@ export class Resolver {
     }
   }
 
-  #note(host: string, lookUp: LastLookUp): void {
+  #recordLookup(host: string, lookUp: LastLookUp): void {
     if (lookUp.hasFailed && !this.isFailing(host)) {
       this.#checkOthers(host);
       const meanwhile = lookUp.ip === '' ? '' : `, using its last address ${lookUp.ip}`;

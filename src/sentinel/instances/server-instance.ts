@@ -1,6 +1,6 @@
 /** A master or a replica: an instance with INFO. */
 import type { DatasetReport } from '../history/dataset-report.js';
-import type { ServerRecord } from '../history/verdict.js';
+import type { ServerRecord } from '../history/history-verdict.js';
 import { Instance, type InstanceWatcher } from './instance.js';
 import type { DurableReport } from './durable-report.js';
 import type { InfoReport } from './info-report.js';
@@ -18,8 +18,8 @@ export abstract class ServerInstance extends Instance {
   /** When the last INFO that got a reply was requested. The reply describes the server at that time or later. */
   infoAsOfMs: number | null = null;
   /** The number of pending INFO replies, and when the last one was requested. */
-  infoAsked = 0;
-  infoAskedMs = -Infinity;
+  pendingInfoCount = 0;
+  infoRequestedAtMs = -Infinity;
   /** When the last reply to INFO came, if it was an error. The next request waits, or it would flood the server. */
   infoRefusedMs: number | null = null;
   /** When to request INFO before the period is over. */
@@ -61,10 +61,10 @@ export abstract class ServerInstance extends Instance {
   }
 
   /** Applies the INFO fields that both roles have. */
-  protected takeReport(report: InfoReport, text: string, askedMs: number, nowMs: number): void {
+  protected applyCommonInfo(report: InfoReport, text: string, requestedAtMs: number, nowMs: number): void {
     this.infoText = text;
     this.infoAtMs = nowMs;
-    this.infoAsOfMs = askedMs;
+    this.infoAsOfMs = requestedAtMs;
     this.reportNumber++;
     this.durable = report.durable;
     this.dataset = report.dataset;

@@ -14,7 +14,7 @@ export class MeasuredGroup extends MeasuredServer {
   #members = null;
 
   async start() {
-    this.port = await this.#ports.takeRow(1, 20_000, [1000, 2000, 3000]);
+    this.port = await this.#ports.reserveRange(1, 20_000, [1000, 2000, 3000]);
     this.#members = new ServedMembers(this.port, this.program);
     this.login = [this.#members.environment.VEDETTE_PASSWORD];
     for (const number of THREE) this.#members.start(number, THREE, '--down-after', String(DOWN_AFTER_MS));

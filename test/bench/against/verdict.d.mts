@@ -1,4 +1,4 @@
-export const LEAST_ROUNDS: number;
+export const MIN_ROUNDS: number;
 
 export function compare(ratios: readonly number[]): {
   ratio: number;

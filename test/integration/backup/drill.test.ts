@@ -4,12 +4,12 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { idIn } from '../../../src/operations/backup/format/names.js';
+import { idIn } from '../../../src/operations/backup/format/object-names.js';
 import { codeBlocks, GuideProject } from '../../support/documentation.js';
 import { freeMemberPort } from '../../support/ports.js';
 import { needs } from '../../support/programs.js';
 import { ServedMembers } from '../../support/served-members.mjs';
-import { missingLines, outputOf } from '../../support/shown-output.js';
+import { missingLines, outputOf } from '../../support/documented-output.js';
 
 const PAGE = 'docs/backups.md';
 const [OLD, NEW] = [

@@ -4,14 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { BackupError } from '../../../src/operations/backup/errors.js';
-import { Follower, followerSettings, Notes } from '../../../src/operations/backup/following/index.js';
+import {
+  Follower,
+  followerSettings,
+  FollowerReporter,
+} from '../../../src/operations/backup/following/index.js';
 import type { FollowerSettings } from '../../../src/operations/backup/following/context.js';
-import type { FollowerEvent } from '../../../src/operations/backup/following/notes.js';
+import type { FollowerEvent } from '../../../src/operations/backup/following/follower-reporter.js';
 import { openArchive, readArchive, readCatalog } from '../../../src/operations/backup/format/catalog.js';
 import { planRestore, readSteps } from '../../../src/operations/backup/format/restore-plan.js';
 import { readSnapshot } from '../../../src/operations/backup/format/snapshots.js';
 import { timelineOf } from '../../../src/operations/backup/format/timeline.js';
-import { openPlace, type Place } from '../../../src/operations/backup/place.js';
+import { openLocation, type BackupLocation } from '../../../src/operations/backup/backup-location.js';
 import { replayTest } from '../../../src/operations/backup/restoring/stream-commands.js';
 import { findMasters, type Source } from '../../../src/operations/backup/taking/masters.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
@@ -33,23 +37,23 @@ const machine = createNodePlatform();
 const eventually = <Result>(check: () => Result | Promise<Result>) =>
   vi.waitFor(check, { timeout: 60_000, interval: 50 });
 
-let place: Place & { isDown: boolean };
+let location: BackupLocation & { isDown: boolean };
 let servers: RealServers;
 let stops: (() => Promise<unknown>)[];
 beforeEach(async () => {
-  const folder = await openPlace(withStorage(machine), mkdtempSync(join(tmpdir(), 'vedette-follow-')));
+  const folder = await openLocation(withStorage(machine), mkdtempSync(join(tmpdir(), 'vedette-follow-')));
   const create = (name: string, bytes: Buffer): Promise<boolean> =>
-    place.isDown
+    location.isDown
       ? Promise.reject(new BackupError('PLACE', 'the storage is down'))
       : folder.create(name, bytes);
-  place = { ...folder, create, isDown: false };
+  location = { ...folder, create, isDown: false };
   servers = new RealServers();
   stops = [];
 });
 afterEach(async () => {
   await Promise.allSettled(stops.map((stop) => stop()));
   await servers.close();
-  rmSync(place.description, { recursive: true, force: true });
+  rmSync(location.description, { recursive: true, force: true });
 }, 60_000);
 
 async function startFollower(
@@ -65,11 +69,11 @@ async function startFollower(
     name: null,
     timeoutMs: 20_000,
   });
-  const { archive } = await openArchive(machine, place, masters.description);
+  const { archive } = await openArchive(machine, location, masters.description);
   const events: FollowerEvent[] = [];
-  const notes = new Notes((event) => events.push(event));
+  const notes = new FollowerReporter((event) => events.push(event));
   const ending = new AbortController();
-  const context = { ...followerSettings(128), ...settings, machine, masters, place, archive, notes };
+  const context = { ...followerSettings(128), ...settings, machine, masters, location, archive, notes };
   const running = new Follower(context).run(ending.signal).finally(() => masters.close());
   const stop = () => (ending.abort(), running);
   stops.push(stop);
@@ -97,15 +101,15 @@ async function startFollower(
 
 /** The words `<...>` in the snapshot and the stream of a moment. */
 async function writesAt(atMs = Infinity): Promise<string[]> {
-  const [{ snapshot, steps }] = (await planRestore(place, await readCatalog(place), atMs)).parts;
+  const [{ snapshot, steps }] = (await planRestore(location, await readCatalog(location), atMs)).parts;
   let text = '';
-  for (const source of [readSnapshot(place, snapshot), readSteps(place, steps)])
+  for (const source of [readSnapshot(location, snapshot), readSteps(location, steps)])
     for await (const bytes of source) text += bytes.latin1Slice();
   return [...text.matchAll(/<([a-z]{3,})>/g)].map(([, word]) => word).sort();
 }
 
 const write = (server: Member, word: string, value = '1') => server.call('SET', `<${word}>`, value);
-const timeline = async () => timelineOf(await readCatalog(place));
+const timeline = async () => timelineOf(await readCatalog(location));
 
 async function startSentinel(engine: Engine, master: Member): Promise<Member> {
   const { host } = master.address;
@@ -182,28 +186,28 @@ describe('a follower', { timeout: 180_000 }, () => {
     const next = await startFollower(replica);
     expect(await writesAt(await next.untilCurrent())).toEqual(['kept', 'later']);
     expect(await writesAt(splitMs)).toEqual(['kept']);
-    expect((await readCatalog(place)).manifests).toHaveLength(1);
+    expect((await readCatalog(location)).manifests).toHaveLength(1);
   });
 
   it('bridges a short outage of the storage, and shows a gap after one that overflows its buffer', async () => {
     const master = await servers.start('stock', [...PLAIN, 'repl-backlog-size 16kb']);
     const follower = await startFollower(master, 'server', { bufferBytes: 1024 * 1024 });
     await follower.untilCurrent();
-    place.isDown = true;
+    location.isDown = true;
     await write(master, 'buffered');
     await eventually(() => expect(follower.notes.progress.problem).toBe('the storage is down'));
-    place.isDown = false;
+    location.isDown = false;
     const beforeMs = await follower.untilCurrent();
     expect([await writesAt(), (await syncCounts(master)).full]).toEqual([['buffered'], 1]);
 
-    place.isDown = true;
+    location.isDown = true;
     await eventually(async () => {
       await write(master, 'large', 'x'.repeat(2 * 1024 * 1024));
       expect(await master.info('connected_slaves', 'replication')).toBe('0');
     });
     await write(master, 'missed', 'x'.repeat(100_000));
     await write(master, 'last', 'x'.repeat(100_000));
-    place.isDown = false;
+    location.isDown = false;
     await follower.untilCurrent();
     expect(await writesAt()).toEqual(['buffered', 'large', 'last', 'missed']);
     expect(await writesAt(beforeMs)).toEqual(['buffered']);
@@ -231,19 +235,19 @@ describe('a follower', { timeout: 180_000 }, () => {
     const follower = await startFollower(master);
     await write(master, 'first');
     const firstMs = await follower.untilCurrent();
-    rmSync(join(place.description, 'archive.json'));
+    rmSync(join(location.description, 'archive.json'));
     expect(await writesAt(firstMs)).toEqual(['first']);
-    await eventually(() => readArchive(place));
+    await eventually(() => readArchive(location));
     expect(follower.events).toContainEqual({
       event: 'problem',
       text: expect.stringContaining('was deleted'),
     });
 
     // One step removes the folder, so that it cannot meet a new segment.
-    renameSync(place.description, join(servers.directory, 'former place'));
+    renameSync(location.description, join(servers.directory, 'former place'));
     await write(master, 'second');
     await eventually(async () => expect(await writesAt()).toEqual(['first', 'second']));
-    expect((await readCatalog(place)).problems).toEqual([]);
+    expect((await readCatalog(location)).problems).toEqual([]);
   });
 
   it('takes no snapshot from a replica that has writes of its own', async () => {
@@ -263,7 +267,7 @@ describe('a follower', { timeout: 180_000 }, () => {
     const unknown = commands
       .filter(([name, , flags]) => flags.includes('write') || name.endsWith('publish'))
       .filter(([name, arity]) => !isReplayable(requestOf([name, ...'0'.repeat(Math.abs(arity) - 1)])));
-    // The stream has the deletions of MIGRATE in its place.
+    // The stream has the deletions of MIGRATE in its location.
     expect(unknown.map(([name]) => name)).toEqual(['migrate']);
   });
 
@@ -277,13 +281,13 @@ describe('a follower', { timeout: 180_000 }, () => {
     await from.call('MIGRATE', host, String(port), '', '0', '60000', 'KEYS', 'small', 'large');
     await follower.untilCurrent();
     await follower.stop();
-    expect((await readCatalog(place)).manifests).toHaveLength(1);
-    expect(await vedette(['restore', '--from', place.description, '--server', nameOf(target)])).toMatchObject(
-      {
-        status: 0,
-        errors: '',
-      },
-    );
+    expect((await readCatalog(location)).manifests).toHaveLength(1);
+    expect(
+      await vedette(['restore', '--from', location.description, '--server', nameOf(target)]),
+    ).toMatchObject({
+      status: 0,
+      errors: '',
+    });
     expect(await target.call('DEBUG', 'DIGEST')).toEqual(await master.call('DEBUG', 'DIGEST'));
   });
 

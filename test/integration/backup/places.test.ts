@@ -5,7 +5,11 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { inParallel } from '../../../src/base/platform/in-parallel.js';
-import { openPlace, readWhole, type Place } from '../../../src/operations/backup/place.js';
+import {
+  openLocation,
+  readAll,
+  type BackupLocation,
+} from '../../../src/operations/backup/backup-location.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import * as sdk from '../../../src/base/platform/node/storage/aws-sdk.js';
 import { withStorage } from '../../../src/base/platform/node/storage/index.js';
@@ -20,27 +24,27 @@ async function* chunksOf(bytes: Buffer, failure?: Error): AsyncIterable<Buffer> 
   if (failure !== undefined) throw failure;
 }
 
-function keepsThePromises(placeOf: () => Promise<Place>): void {
+function keepsThePromises(placeOf: () => Promise<BackupLocation>): void {
   it('creates a name once, also for two writers at a time', async () => {
     const place = await placeOf();
     const created = await Promise.all(['a', 'b'].map((text) => place.create('once.json', Buffer.from(text))));
     expect([...created].sort()).toEqual([false, true]);
-    expect(String(await readWhole(place, 'once.json'))).toBe(created[0] ? 'a' : 'b');
+    expect(String(await readAll(place, 'once.json'))).toBe(created[0] ? 'a' : 'b');
   });
 
   it.each([0, 8 * MB, 17 * MB])('stores %i bytes, and reads them whole and in ranges', async (length) => {
     const [place, bytes] = [await placeOf(), Buffer.alloc(length, 'seven b')];
     await place.upload(`large/${length}`, chunksOf(bytes));
-    expect((await readWhole(place, `large/${length}`)).equals(bytes)).toBe(true);
+    expect((await readAll(place, `large/${length}`)).equals(bytes)).toBe(true);
     const start = Math.max(0, length - 10);
-    expect(await readWhole(place, `large/${length}`, { start, length: 100 })).toEqual(bytes.subarray(start));
+    expect(await readAll(place, `large/${length}`, { start, length: 100 })).toEqual(bytes.subarray(start));
   });
 
   it('keeps nothing of an upload whose source fails', async () => {
     const [place, failure] = [await placeOf(), new Error('cut off')];
     await expect(place.upload('cut/file', chunksOf(Buffer.alloc(9 * MB), failure))).rejects.toBe(failure);
     expect([await place.list('cut/'), await place.list('unfinished/')]).toEqual([[], []]);
-    await expect(readWhole(place, 'cut/file')).rejects.toMatchObject({ code: 'MISSING' });
+    await expect(readAll(place, 'cut/file')).rejects.toMatchObject({ code: 'MISSING' });
   });
 
   it('lists a range of names in order, and removes a name twice without an error', async () => {
@@ -60,7 +64,7 @@ describe('a folder', () => {
   beforeAll(() => void (directory = mkdtempSync(join(tmpdir(), 'vedette-place-'))));
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
   const placeOf = (name = 'new/folder') =>
-    openPlace(withStorage(createNodePlatform()), join(directory, name));
+    openLocation(withStorage(createNodePlatform()), join(directory, name));
   keepsThePromises(placeOf);
 
   it('has files that other users cannot read', async () => {
@@ -94,7 +98,7 @@ describe('S3', () => {
   beforeAll(async () => void (minio = await Minio.start()), 90_000);
   afterAll(() => minio?.close());
   const placeOf = (changes = {}, bucket = BUCKET) =>
-    openPlace(withStorage(minio.platform(changes)), `s3://${bucket}/${PREFIX}/`);
+    openLocation(withStorage(minio.platform(changes)), `s3://${bucket}/${PREFIX}/`);
   keepsThePromises(placeOf);
 
   it('lists more names than a page has', async () => {
@@ -121,8 +125,8 @@ describe('S3', () => {
   });
 
   it('tells a wrong secret, a missing bucket and missing keys apart, and shows no secret', async () => {
-    const messageOf = (place: Promise<Place>) =>
-      place.then((opened) => readWhole(opened, 'x')).then(String, String);
+    const messageOf = (place: Promise<BackupLocation>) =>
+      place.then((opened) => readAll(opened, 'x')).then(String, String);
     expect(await messageOf(placeOf({ AWS_SECRET_ACCESS_KEY: 'wrong-secret' }))).toMatch(
       /\(SignatureDoesNotMatch\)$/,
     );

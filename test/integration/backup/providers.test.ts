@@ -14,7 +14,11 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openPlace, readWhole, type Place } from '../../../src/operations/backup/place.js';
+import {
+  openLocation,
+  readAll,
+  type BackupLocation,
+} from '../../../src/operations/backup/backup-location.js';
 import { withStorage } from '../../../src/base/platform/node/storage/index.js';
 import type { Member } from '../../../src/apps/topologies/member.js';
 import { BUCKET, Minio } from '../../support/minio.js';
@@ -85,16 +89,16 @@ describe('S3', () => {
     void pass(request, response).catch(() => response.destroy());
 
   /** @param speed the factor by which the pauses and limits of the place are shorter */
-  async function placeBehindFront(speed = 1, ending?: AbortSignal): Promise<Place> {
+  async function placeBehindFront(speed = 1, ending?: AbortSignal): Promise<BackupLocation> {
     const platform = minio.platform({
       AWS_ENDPOINT_URL: `http://127.0.0.1:${await listening(createServer(front))}`,
     });
     const after = (ms: number, callback: () => void) => platform.timers.after(ms / speed, callback);
     const timers = Object.create(platform.timers, { after: { value: after } }) as typeof platform.timers;
-    return await openPlace(withStorage({ ...platform, timers }), `s3://${BUCKET}/${++placeCount}`, ending);
+    return await openLocation(withStorage({ ...platform, timers }), `s3://${BUCKET}/${++placeCount}`, ending);
   }
 
-  async function expectEverything(place: Place): Promise<void> {
+  async function expectEverything(place: BackupLocation): Promise<void> {
     await place.create('small', Buffer.from('first'));
     expect(await place.create('small', Buffer.from('second'))).toBe(false);
     await place.upload(
@@ -103,10 +107,10 @@ describe('S3', () => {
         yield LARGE;
       })(),
     );
-    expect([
-      String(await readWhole(place, 'small')),
-      (await readWhole(place, 'large')).equals(LARGE),
-    ]).toEqual(['first', true]);
+    expect([String(await readAll(place, 'small')), (await readAll(place, 'large')).equals(LARGE)]).toEqual([
+      'first',
+      true,
+    ]);
     await place.remove('small');
     expect(await place.list('')).toEqual(['large']);
   }
@@ -239,7 +243,7 @@ describe('S3', () => {
       AWS_SECRET_ACCESS_KEY: '',
       AWS_ENDPOINT_URL: `http://127.0.0.1:${await listening(createServer(front))}`,
     });
-    const place = await openPlace(withStorage(platform), `s3://${BUCKET}/${++placeCount}`);
+    const place = await openLocation(withStorage(platform), `s3://${BUCKET}/${++placeCount}`);
     await place.list('');
     isDown = true;
     expect(await place.list('')).toEqual([]);
@@ -312,7 +316,7 @@ describe('S3', () => {
     vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
     writeKeys('withdrawn');
     const platform = minio.platform({ AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: '' });
-    const place = await openPlace(withStorage(platform), `s3://${BUCKET}/${++placeCount}`);
+    const place = await openLocation(withStorage(platform), `s3://${BUCKET}/${++placeCount}`);
     await expect(place.list('')).rejects.toThrow('InvalidAccessKeyId');
     writeKeys(id);
     expect(await place.list('')).toEqual([]);

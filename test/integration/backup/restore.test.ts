@@ -17,7 +17,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { startProxy } from '../../../src/index.js';
 import type { Source } from '../../../src/operations/backup/restoring/dataset.js';
-import { plainFiles } from '../../../src/operations/backup/restoring/plain-file.js';
+import { plainFiles } from '../../../src/operations/backup/restoring/rdb-file-source.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { withStorage } from '../../../src/base/platform/node/storage/index.js';

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
 import { timelineOf } from '../../../src/operations/backup/format/timeline.js';
-import { openPlace } from '../../../src/operations/backup/place.js';
+import { openLocation } from '../../../src/operations/backup/backup-location.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { withStorage } from '../../../src/base/platform/node/storage/index.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
@@ -122,7 +122,7 @@ class Site {
   }
 
   private async newestAfter(timeMs: number): Promise<number> {
-    const place = await openPlace(withStorage(this.minio?.platform() ?? platform), this.place);
+    const place = await openLocation(withStorage(this.minio?.platform() ?? platform), this.place);
     return await vi.waitFor(async () => {
       const newestMs = timelineOf(await readCatalog(place)).windows.at(-1)?.toMs ?? 0;
       expect(newestMs, this.log).toBeGreaterThan(timeMs);

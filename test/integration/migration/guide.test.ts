@@ -6,7 +6,7 @@ import { send, sendAll } from '../../support/procedures.js';
 import { needs } from '../../support/programs.js';
 import { follow } from '../../support/real-servers.js';
 import { nameOf } from '../../support/restores.js';
-import { missingLines, shownCommands } from '../../support/shown-output.js';
+import { missingLines, shownCommands } from '../../support/documented-output.js';
 
 const EXAMPLES = new Map(shownCommands('docs/moving.md').map((example) => [example.name, example]));
 

@@ -6,7 +6,11 @@ import type { Member } from '../../../src/apps/topologies/member.js';
 import { startSentinelTopology } from '../../../src/apps/topologies/sentinel-topology.js';
 import { runVedette } from '../../../src/apps/vedette/program.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
-import { cleared, updateCommand, type MigrationRecord } from '../../../src/instance/migration/record.js';
+import {
+  cleared,
+  updateCommand,
+  type MigrationRecord,
+} from '../../../src/instance/migration/migration-record.js';
 import { SAVED_PREFIX } from '../../../src/operations/migration/source/read-fence.js';
 import { newPool, PATIENTLY, QUICK_SYNC, stepsBetween } from '../../support/migrations.js';
 import { oracleEngine, type Oracle } from '../../support/oracles.js';

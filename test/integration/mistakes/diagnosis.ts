@@ -1,6 +1,6 @@
 /** Makes a mistake of the catalogue with real processes, and compares each claim of `vedette status` with what these processes do. */
 import { test } from 'vitest';
-import { leadOf } from '../../../src/operations/monitoring/headline.js';
+import { leadCauseOf } from '../../../src/operations/monitoring/headline.js';
 import type { Status } from '../../../src/operations/monitoring/model/status.js';
 import { addressOf, vedette } from '../../support/monitoring.js';
 import { oracleEngine } from '../../support/oracles.js';
@@ -42,7 +42,7 @@ function* flawsOf(
   const [firstLine] = printed(status).split('\n');
   if (!cause.test(firstLine)) yield 'the first line does not name the cause';
   if (status.health !== health) yield `the health is not ${health}`;
-  const lead = leadOf(status);
+  const lead = leadCauseOf(status);
   // Masters and replicas with the same mistake get a cause each.
   const further = status.causes.filter(({ title }) => !OF_TEST_SETUP.test(title) && !cause.test(title));
   for (const { title } of further) yield `a further problem: ${title}`;

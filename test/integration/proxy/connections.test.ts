@@ -13,7 +13,7 @@ import {
   type StartedSentinelTopology,
 } from '../../../src/index.js';
 import { Effect, effectOf, Kind } from '../../../src/proxy/commands/kinds.js';
-import { kindOfName } from '../../../src/proxy/commands/names.js';
+import { kindOfName } from '../../../src/proxy/commands/command-table.js';
 import { CLOSED, RawClient } from '../../support/raw-client.js';
 import type { TestReply } from '../../support/resp.js';
 

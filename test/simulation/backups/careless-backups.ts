@@ -7,7 +7,7 @@
  * those of one restore point.
  */
 import { BackupError } from '../../../src/operations/backup/errors.js';
-import { deleteLost } from '../../../src/operations/backup/following/deletion.js';
+import { deleteLost } from '../../../src/operations/backup/following/lost-data-deletion.js';
 import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
 import { sparedLosses } from '../../../src/operations/backup/format/lineage.js';
 import { timelineOf } from '../../../src/operations/backup/format/timeline.js';
@@ -17,9 +17,9 @@ import { RestoreError } from '../../../src/operations/backup/restoring/errors.js
 import type { SeededRandom } from '../../../src/base/platform/virtual/seeded-random.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
 import { originOf } from '../../../src/replication/dataset/identity.js';
-import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
-import { MemoryPlace } from '../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../support/memory-backup-location.js';
 import { call } from '../../support/served-calls.js';
 import { SimulatedBackups, type Named } from '../../support/simulated-backups.js';
 
@@ -34,7 +34,7 @@ export class CarelessBackups {
   /** What has happened, for the report of a violation and as proof that a step was reached. */
   readonly events: string[] = [];
   private readonly world: ServedWorld;
-  private readonly place = new MemoryPlace();
+  private readonly place = new MemoryBackupLocation();
   private readonly backups: SimulatedBackups;
   private readonly random: SeededRandom;
   private readonly hosts: string[] = [];
@@ -115,16 +115,16 @@ export class CarelessBackups {
     this.unwanted.delete(host);
     await this.found(host);
     if (this.random.integer(2) === 0) await this.restore(host);
-    else this.events.push(`start-empty ${host}: ${this.world.order(host, 'start-empty') ?? 'done'}`);
+    else this.events.push(`start-empty ${host}: ${this.world.adminCommand(host, 'start-empty') ?? 'done'}`);
   }
 
   private async found(host: string): Promise<void> {
     const label = (await datasetsIn(this.place)).at(0)?.identity.label;
-    const backupSign = label
+    const backupEvidence = label
       ? { kind: 'backup' as const, text: 'It has data.', origin: originOf(label) }
       : undefined;
     if (!this.hosts.includes(host)) this.hosts.push(host);
-    this.world.start(host, { members: [host], backupSign });
+    this.world.start(host, { members: [host], backupEvidence });
     await this.untilRunning(host);
   }
 
@@ -132,10 +132,10 @@ export class CarelessBackups {
     if (this.hosts.length === MAX_GROUPS) return;
     const host = `g${this.hosts.length}`;
     await this.backups.pass(2500);
-    copyFolder(this.world, original, host);
+    copyDirectory(this.world, original, host);
     this.world.start(host, { members: [host] });
     await this.backups.pass(1500);
-    this.events.push(`clone ${original} as ${host}: ${this.world.order(host, 'separate') ?? 'done'}`);
+    this.events.push(`clone ${original} as ${host}: ${this.world.adminCommand(host, 'separate') ?? 'done'}`);
     await this.untilRunning(host);
     this.hosts.push(host);
     this.unwanted.set(host, []);

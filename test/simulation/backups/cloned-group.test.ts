@@ -1,9 +1,9 @@
 /** The backup location of a group of `vedette serve` that is stopped, and its clone. */
 import { expect, test } from 'vitest';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
-import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import { PASSWORD } from '../../simulator/serve/served-world.js';
-import { MemoryPlace } from '../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../support/memory-backup-location.js';
 import { call, formed, untilReady } from '../../support/served-calls.js';
 import { SimulatedBackups, type Named } from '../../support/simulated-backups.js';
 
@@ -11,14 +11,16 @@ const at = (host: string): Named => ({ mode: 'server', seeds: [addressOf(parseMe
 
 test('a clone needs --take-over although the original is stopped, which is refused from then on', async () => {
   const world = formed({ members: ['a'] });
-  const backups = new SimulatedBackups(world.virtualWorld, new MemoryPlace(), { password: PASSWORD });
+  const backups = new SimulatedBackups(world.virtualWorld, new MemoryBackupLocation(), {
+    password: PASSWORD,
+  });
   call(world, 'a', 'SET', 'key', 'original');
   await backups.backUp(at('a'));
   world.advance(2500);
-  copyFolder(world, 'a', 'x');
+  copyDirectory(world, 'a', 'x');
   world.start('x', { members: ['x'] });
   world.advance(1000);
-  expect(world.order('x', 'separate')).toBeNull();
+  expect(world.adminCommand('x', 'separate')).toBeNull();
   untilReady(world, ['x']);
   world.kill('a');
   await expect(backups.backUp(at('x'))).rejects.toThrow(/is a clone.*--take-over/);

@@ -5,7 +5,7 @@ import { readCatalog } from '../../../src/operations/backup/format/catalog.js';
 import { sparedLosses } from '../../../src/operations/backup/format/lineage.js';
 import { slotSetOf } from '../../../src/operations/backup/slot-owners.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
-import { MemoryPlace } from '../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../support/memory-backup-location.js';
 import { call, formed } from '../../support/served-calls.js';
 import { changeLayout, TWO_SHARDS, untilConverged } from '../../support/sharded-group.js';
 import { fill, hostsOfShard, vedette } from '../../support/sharded-operator.js';
@@ -16,7 +16,7 @@ const LOGIN = { password: PASSWORD };
 
 function backedUp(members: string[]) {
   const world = formed({ ...TWO_SHARDS, members });
-  const place = new MemoryPlace();
+  const place = new MemoryBackupLocation();
   fill(world, 'a', 2);
   const losses = async () => sparedLosses(await readCatalog(place));
   return { world, backups: new SimulatedBackups(world.virtualWorld, place, LOGIN), losses };

@@ -1,7 +1,7 @@
 /** The servers of a random migration, the faults that they suffer, and a view of their data that involves no product code. */
 import { requestOf } from '../../../src/base/resp/command-writer.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
-import type { MigrationRecord } from '../../../src/instance/migration/record.js';
+import type { MigrationRecord } from '../../../src/instance/migration/migration-record.js';
 import { basicServerLines, MASTER_NAME, SENTINEL_PORT } from '../../simulator/world/simulated-sentinels.js';
 import { ClusterWorld, PORT } from '../../support/cluster-world.js';
 

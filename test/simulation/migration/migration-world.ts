@@ -7,7 +7,7 @@ import type { MigrationContext, MigrationEvent } from '../../../src/operations/m
 import { Cutover } from '../../../src/operations/migration/cutover.js';
 import { MigrationFollower } from '../../../src/operations/migration/follow.js';
 import { Rollback } from '../../../src/operations/migration/rollback.js';
-import { Side } from '../../../src/operations/migration/side.js';
+import { MigrationSide } from '../../../src/operations/migration/migration-side.js';
 import { basicServerLines, SERVER_PORT } from '../../simulator/world/simulated-sentinels.js';
 import { PORT } from '../../support/cluster-world.js';
 import { ReshardingWorld } from '../../support/resharding.js';
@@ -57,11 +57,11 @@ export class MigrationWorld {
   /** Runs a step in a process of its own. */
   start(step: Step) {
     const platform = this.world.virtualWorld.createProcess(`migrate-${this.count++}`, { host: 'operator' });
-    const open = (side: SideName): Promise<Side> => {
+    const open = (side: SideName): Promise<MigrationSide> => {
       const [mode, port] =
         side === this.clusterSide ? (['cluster', PORT] as const) : (['server', SERVER_PORT] as const);
       const seeds = this.names[side].map((name) => ({ host: this.world.address(name), port }));
-      return Side.open(platform, side, {
+      return MigrationSide.open(platform, side, {
         mode,
         seeds,
         name: null,

@@ -7,7 +7,7 @@ import type { Step } from '../../../src/apps/vedette/migrate/migrate-flags.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 import { encodeCommands } from '../../../src/base/resp/command-writer.js';
 import { keySlot } from '../../../src/base/resp/key-slot.js';
-import { updateCommand } from '../../../src/instance/migration/record.js';
+import { updateCommand } from '../../../src/instance/migration/migration-record.js';
 import { PORT } from '../../support/cluster-world.js';
 import { Deployments, LAYOUTS, type Layout, type SideName } from './deployments.js';
 import { Invariants, missing, Violation, type Rule } from './invariants.js';

@@ -1,6 +1,6 @@
 /** Migrations between groups of `vedette serve`, whose datasets have labels. */
 import { expect, test } from 'vitest';
-import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 import { runVedetteIn } from '../../support/virtual-commands.js';
@@ -24,10 +24,10 @@ async function following(): Promise<ServedWorld> {
 
 function separate(world: ServedWorld, host: string): void {
   world.advance(2500);
-  copyFolder(world, 't', host);
+  copyDirectory(world, 't', host);
   world.start(host, { members: [host] });
   world.advance(1000);
-  expect(world.order(host, 'separate')).toBeNull();
+  expect(world.adminCommand(host, 'separate')).toBeNull();
   untilReady(world, [host]);
   world.advance(2000);
 }

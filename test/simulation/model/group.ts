@@ -6,7 +6,7 @@
  * acknowledgement, because that may arrive after its sender has restarted or has voted for another server.
  */
 import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
-import { compareHistories } from '../../../src/failover/durable/history.js';
+import { compareHistories } from '../../../src/failover/durable/history-position.js';
 import type { Condition, Policy, Rules } from './rules.js';
 import {
   bit,

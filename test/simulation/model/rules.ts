@@ -1,10 +1,10 @@
 /** The product's rules, applied to the model's servers. One of them can be taken out. */
-import type { GroupAnswer } from '../../../src/failover/durable/answer.js';
-import type { Declaration } from '../../../src/failover/durable/declaration.js';
+import type { VoterStatus } from '../../../src/failover/durable/voter-status.js';
+import type { MemberDeclaration } from '../../../src/failover/durable/declaration.js';
 import { successorRecord } from '../../../src/failover/durable/first-record.js';
 import { allMembers, hasMember, type GroupRecord } from '../../../src/failover/durable/group-record.js';
-import { NO_HISTORY, storedTerm } from '../../../src/failover/durable/history.js';
-import { isClaimTrue, type LogClaim } from '../../../src/failover/durable/log-claim.js';
+import { NO_HISTORY, storedTerm } from '../../../src/failover/durable/history-position.js';
+import { isClaimTrue, type DurabilityClaim } from '../../../src/failover/durable/durability-claim.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import {
   nextRecord,
@@ -14,17 +14,17 @@ import {
 } from '../../../src/failover/durable/membership-change.js';
 import { declaredVoters } from '../../../src/failover/durable/policies/declared-voters.js';
 import { guessedVoters } from '../../../src/failover/durable/policies/guessed-voters.js';
-import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
+import { VOTER_POLICY } from '../../../src/failover/durable/policies/voter-policy.js';
 import {
   hasQuorum,
   isCommitted,
   requirementsOf,
   type Confirmations,
 } from '../../../src/failover/durable/quorum.js';
-import type { LogFacts, ServerFacts } from '../../../src/failover/durable/steps.js';
-import { decideSuccession } from '../../../src/failover/durable/succession.js';
-import { SHORT_ABSENCE_MS } from '../../../src/failover/durable/times.js';
-import { newWitness, witnessAfter, witnessAnswer } from '../../../src/failover/durable/witness.js';
+import type { LogFacts, ServerFacts } from '../../../src/failover/durable/machine-types.js';
+import { decideElection } from '../../../src/failover/durable/election-rule.js';
+import { SHORT_ABSENCE_MS } from '../../../src/failover/durable/timeouts.js';
+import { newWitness, witnessAfter, witnessStatus } from '../../../src/failover/durable/witness.js';
 import {
   bit,
   bitsOf,
@@ -89,7 +89,7 @@ export class Rules {
     private readonly policy: Policy,
     private readonly removed: Rule | null,
     /** By place; empty for single programs. */
-    readonly declarations: readonly Declaration[],
+    readonly declarations: readonly MemberDeclaration[],
   ) {}
 
   has(rule: Rule): boolean {
@@ -173,7 +173,7 @@ export class Rules {
         for (const { id } of allMembers(servers[candidate].record!))
           if (!(voters & bitsOf([id]))) answers.push(emptyPromise(answers[0], placeOf(id)));
       // The model has no time, so the time of a rival may always be over.
-      const decision = decideSuccession(idOf(candidate), termOf(term), answers, {
+      const decision = decideElection(idOf(candidate), termOf(term), answers, {
         isComplete: true,
         wiped: wiped.map(idOf),
         haveRivalsFailed: true,
@@ -197,7 +197,7 @@ export class Rules {
           kind: 'won',
           term: termOf(term),
           voters: answering.map(idOf),
-          ownAddresses: [],
+          selfAddresses: [],
         },
         VOTER_POLICY,
       );
@@ -249,7 +249,7 @@ export class Rules {
     };
   }
 
-  private claimOf({ isRecovering, stoppedAt }: Server): LogClaim | null {
+  private claimOf({ isRecovering, stoppedAt }: Server): DurabilityClaim | null {
     if (isRecovering) return null;
     if (stoppedAt !== null) return { kind: 'stopped', history: historyOf(stoppedAt) };
     return this.policy === 'always'
@@ -257,10 +257,10 @@ export class Rules {
       : { kind: 'written', log: 'log', cache: 'boot' };
   }
 
-  private answerOf(server: Server, place: Place, term: number): GroupAnswer {
+  private answerOf(server: Server, place: Place, term: number): VoterStatus {
     const trustsRecord = !this.has('a record proves nothing for a history before `since`');
     const record = trustsRecord && server.record !== null ? { ...server.record, since: null } : server.record;
-    const answer = witnessAnswer({ ...newWitness(idOf(place)), promised: termOf(term), record });
+    const answer = witnessStatus({ ...newWitness(idOf(place)), promised: termOf(term), record });
     if (server.kind === 'witness' || record === null) return answer;
     const history = historyOf(server.stream);
     return {
@@ -301,6 +301,6 @@ function recordAfter(
 }
 
 /** An answer that counts as a promise, and says nothing about the data. */
-function emptyPromise(model: GroupAnswer, place: Place): GroupAnswer {
+function emptyPromise(model: VoterStatus, place: Place): VoterStatus {
   return { ...model, id: idOf(place), history: NO_HISTORY, isRecovering: true, isLoading: true };
 }

@@ -1,12 +1,12 @@
 /** Deliberate faults in the way that members come back at other addresses or with a new id, and in the way that they leave. */
 import { FailureDetector } from '../../../src/cluster/failure-detector.js';
-import { NodeSearch } from '../../../src/cluster/node-search.js';
-import { OwnRole } from '../../../src/cluster/own-role.js';
+import { NodeRediscovery } from '../../../src/cluster/node-rediscovery.js';
+import { LocalRole } from '../../../src/cluster/local-role.js';
 import type { KnownNode } from '../../../src/cluster/view/node.js';
-import { Sentinels } from '../../../src/replication/hand-over/sentinels.js';
-import { Successors } from '../../../src/replication/hand-over/successors.js';
+import { SentinelRequests } from '../../../src/replication/switchover/sentinel-requests.js';
+import { Successors } from '../../../src/replication/switchover/successors.js';
 import { ReplicaSession } from '../../../src/replication/master/replica-session.js';
-import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
+import { Reinstatement } from '../../../src/sentinel/failover/master-reinstatement.js';
 import { Peer } from '../../../src/sentinel/instances/peer.js';
 import { ACTIVE_MASTER } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
@@ -62,7 +62,7 @@ function sentinelAtForeignAddress(seed: string): Plan {
   return sentinelScenario(seed, faults, { sentinels: 5 });
 }
 
-const trustAddresses = (): Patch[] => patch(OwnRole, 'judgeMaster', () => () => 'master');
+const trustAddresses = (): Patch[] => patch(LocalRole, 'identifyMaster', () => () => 'master');
 
 function ignoreWithoutAddress(original: (node: KnownNode, nowMs: number) => number) {
   return function (this: FailureDetector, node: KnownNode, nowMs: number): number {
@@ -73,7 +73,7 @@ function ignoreWithoutAddress(original: (node: KnownNode, nowMs: number) => numb
 testMutations([
   {
     name: 'a cluster node does not look for the others by their names',
-    apply: () => patch(NodeSearch, 'runDue', () => () => Infinity),
+    apply: () => patch(NodeRediscovery, 'runDue', () => () => Infinity),
     plan: renumbered(false),
     rules: ['availability', 'liveness'],
   },
@@ -102,7 +102,7 @@ testMutations([
       all(
         patch(ReplicaSession, 'hasApplied', () => () => true),
         patch(Successors, 'accepts', () => () => true),
-        patch(Sentinels, 'isSettled', () => () => true),
+        patch(SentinelRequests, 'isSettled', () => () => true),
       ),
     plan: laggingHandOver,
     timings: 3,

@@ -1,6 +1,6 @@
 /** Faults in the advice of `vedette status`. */
-import { GroupShell } from '../../../src/operations/monitoring/model/served/group-shell.js';
-import { Shell } from '../../../src/operations/monitoring/model/advice/shell.js';
+import { GroupAdviceWriter } from '../../../src/operations/monitoring/model/managed/group-advice-writer.js';
+import { AdviceWriter } from '../../../src/operations/monitoring/model/advice/advice-writer.js';
 import { groupSite, type GroupCase } from '../advice/group-site.js';
 import { instanceSite } from '../advice/instance-site.js';
 import { followAdvice } from '../advice/operator.js';
@@ -24,7 +24,11 @@ testMutationsWith<GroupCase | Case>(
     {
       name: "the status advises one server's memory limit as the budget of a machine",
       apply: () =>
-        patch(GroupShell, 'raiseMemory', () => Shell.prototype.raiseMemory as GroupShell['raiseMemory']),
+        patch(
+          GroupAdviceWriter,
+          'raiseMemory',
+          () => AdviceWriter.prototype.raiseMemory as GroupAdviceWriter['raiseMemory'],
+        ),
       plan: () => ({ seed: 1, shape: 'three shards', faults: [['full memory', 'a']] }),
       rules: ['silent-loss', 'useless-advice'],
     },
@@ -32,10 +36,10 @@ testMutationsWith<GroupCase | Case>(
       name: 'the status advises REPLICAOF for a second master without a warning',
       apply: () =>
         patch(
-          Shell,
+          AdviceWriter,
           'discard',
           () =>
-            function (this: Shell, _warning, instance, ...words) {
+            function (this: AdviceWriter, _warning, instance, ...words) {
               return [this.change(instance, ...words)];
             },
         ),

@@ -1,8 +1,8 @@
 /** Deliberate faults in backups and restores. The seeds in ../backups/ are the controls. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ServedDataset } from '../../../src/instance/administration/served-dataset.js';
+import { ManagedDataset } from '../../../src/instance/administration/managed-dataset.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
-import type * as Comparison from '../../../src/replication/dataset/comparison.js';
+import type * as Comparison from '../../../src/replication/dataset/dataset-comparison.js';
 import { CarelessBackups } from '../backups/careless-backups.js';
 import { patch, type Patch } from './patch.js';
 
@@ -10,7 +10,7 @@ const MAX_SEEDS = 12;
 
 const faults = vi.hoisted(() => ({ mistaken: null as string | null, ignoresLabels: false }));
 
-vi.mock('../../../src/replication/dataset/comparison.js', async (importOriginal) => {
+vi.mock('../../../src/replication/dataset/dataset-comparison.js', async (importOriginal) => {
   const original = await importOriginal<typeof Comparison>();
   const compareDatasets: typeof original.compareDatasets = (candidate, known) => {
     const result = original.compareDatasets(candidate, known);
@@ -40,7 +40,7 @@ const MUTATIONS: Record<string, [rule: string, apply: () => Patch[]]> = {
   'a restore starts no branch': [
     'last-copy',
     () =>
-      patch(ServedDataset, 'requestBranch' as 'refusal', () => (client) => {
+      patch(ManagedDataset, 'requestBranch' as 'refusal', () => (client) => {
         client.reply.ok();
         return null;
       }),

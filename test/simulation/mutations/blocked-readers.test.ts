@@ -1,6 +1,6 @@
 /** Deliberate faults in the way in which a proxy sends a blocked XREAD again. */
 import { Job } from '../../../src/proxy/cluster/commands/job.js';
-import type { Part } from '../../../src/proxy/cluster/order/part.js';
+import type { Part } from '../../../src/proxy/cluster/order/command-part.js';
 import { BlockedCommand } from '../../../src/proxy/state/blocked-command.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
@@ -61,7 +61,7 @@ testMutations([
             },
         ),
         // Otherwise the client would get an error.
-        patchGetter(BlockedCommand, 'hasLostPlace', () => false),
+        patchGetter(BlockedCommand, 'hasLostPosition', () => false),
       ),
     plan: clusterPlan,
     timings: 3,

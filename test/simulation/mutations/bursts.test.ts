@@ -2,7 +2,7 @@
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
-import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
+import { Reinstatement } from '../../../src/sentinel/failover/master-reinstatement.js';
 import { BareGroup } from '../../support/bare-group.js';
 import type { Burst } from '../bursts/plans.js';
 import { BurstRun } from '../bursts/run.js';
@@ -27,7 +27,7 @@ function onSlowDisks(burst: Omit<Burst, 'seed' | 'slowestSyncMs'>): (seed: strin
 testMutationsWith(runBurst, [
   {
     name: 'no server of a directed group gets the last writes of a replica with priority 0',
-    apply: () => patch(CatchUp, 'noteDefeat', () => () => undefined),
+    apply: () => patch(CatchUp, 'onElectionLost', () => () => undefined),
     plan: onSlowDisks({
       shape: 'directed',
       fsync: 'everysec',
@@ -51,7 +51,7 @@ const restartAfterCampaign: Runner<null> = () => {
   group.advance(100);
   group.each('ab', 'kill');
   group.each('ac', 'start');
-  return group.takesWrite(10_000) ? null : { rule: 'majority-serves', report: group.describe() };
+  return group.acceptsWrite(10_000) ? null : { rule: 'majority-serves', report: group.describe() };
 };
 
 testMutationsWith(restartAfterCampaign, [
@@ -85,7 +85,7 @@ const missedSwitchover: Runner<{ readonly isBehind: boolean }> = ({ isBehind }) 
   group.advance(100);
   group.each('c', 'kill');
   reconnectSentinels();
-  return group.takesWrite(40_000) ? null : { rule: 'majority-serves', report: group.describe() };
+  return group.acceptsWrite(40_000) ? null : { rule: 'majority-serves', report: group.describe() };
 };
 
 testMutationsWith(

@@ -1,12 +1,12 @@
 /** Faults in the steps of an operator, and in what the members do after them. */
 import { Screen } from '../../../src/apps/vedette/screen.js';
-import { BasePolicy } from '../../../src/failover/durable/policies/base.js';
+import { BasePolicy } from '../../../src/failover/durable/policies/base-policy.js';
 import { LayoutController } from '../../../src/member/controllers/layout-controller.js';
 import { abandonedMachines, decideForcing } from '../../../src/member/decisions/forced-layout.js';
 import { Supervisor } from '../../../src/member/supervision/supervisor.js';
 import { ServerRestore } from '../../../src/operations/backup/restoring/server-restore.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
-import { FOR_GOOD, type Fault } from '../../simulator/faults/fault.js';
+import { PERMANENT, type Fault } from '../../simulator/faults/fault.js';
 import { MAX_MACHINES } from '../../simulator/plan/server-names.js';
 import { carelessScenario, stepAt } from '../../simulator/scenarios/careless-scenarios.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
@@ -99,7 +99,7 @@ testMutations([
       ...carelessScenario(
         seed,
         [
-          ...[1, 2].map((rank) => at(300, FOR_GOOD, { kind: 'kill', target: serverRole(1, rank) })),
+          ...[1, 2].map((rank) => at(300, PERMANENT, { kind: 'kill', target: serverRole(1, rank) })),
           stepAt(500, { step: 'change-list', removes: 'down', adds: 'as many', rollout: 'at once' }),
         ],
         { shardCount: 1 },

@@ -1,10 +1,10 @@
 /** Deliberate faults in `data-loss-guards`. */
 import { ReplicaMigration } from '../../../src/cluster/replica-migration.js';
-import { LastCopyGuard } from '../../../src/replication/last-copy/last-copy-guard.js';
-import type { MasterReport } from '../../../src/replication/last-copy/master-report.js';
-import { SavedCopies } from '../../../src/replication/last-copy/saved-copies.js';
-import type { Verdict } from '../../../src/replication/last-copy/verdict.js';
-import { Failovers } from '../../../src/sentinel/failover/failovers.js';
+import { DataLossGuard } from '../../../src/replication/data-loss-guard/data-loss-guard.js';
+import type { MasterReport } from '../../../src/replication/data-loss-guard/master-report.js';
+import { RescueFiles } from '../../../src/replication/data-loss-guard/rescue-files.js';
+import type { ResyncVerdict } from '../../../src/replication/data-loss-guard/resync-verdict.js';
+import { FailoverRunner } from '../../../src/sentinel/failover/failover-runner.js';
 import { HistoryChecks } from '../../../src/sentinel/history/history-checks.js';
 import { Replica } from '../../../src/sentinel/instances/replica.js';
 import { DECIDERS } from '../../simulator/faults/fault.js';
@@ -29,10 +29,10 @@ import { all, patch, patchGetter, type Patch } from './patch.js';
 /** A replica takes such a master for one that has all of its writes. */
 function trustMasters(isTrusted: (report: MasterReport) => boolean = () => true): Patch[] {
   return patch(
-    LastCopyGuard,
+    DataLossGuard,
     'judge' as never,
-    (original: (report: MasterReport) => Verdict) =>
-      function (this: LastCopyGuard, report: MasterReport): Verdict {
+    (original: (report: MasterReport) => ResyncVerdict) =>
+      function (this: DataLossGuard, report: MasterReport): ResyncVerdict {
         return isTrusted(report) ? { kind: 'covered' } : original.call(this, report);
       } as never,
   );
@@ -107,13 +107,13 @@ testMutations([
   },
   {
     name: 'a former master does not save the writes that the failover discards',
-    apply: () => patch(SavedCopies, 'saveTail', () => (_source, _offset, done) => done(null)),
+    apply: () => patch(RescueFiles, 'saveTail', () => (_source, _offset, done) => done(null)),
     plan: isolatedMasterScenario,
     rules: ['kept-writes'],
   },
   {
     name: 'a replica without sentinels follows an empty master, and does not save its data',
-    apply: () => patch(SavedCopies, 'saveSnapshot', () => (_doubt, done) => done(null)),
+    apply: () => patch(RescueFiles, 'saveSnapshot', () => (_doubt, done) => done(null)),
     plan: (seed) => replicationScenario(seed, [at(2000, 100, { kind: 'replacement', target: 'server-1' })]),
     rules: ['kept-writes'],
   },
@@ -138,10 +138,10 @@ testMutations([
     name: 'SENTINEL FAILOVER does not wait for the replica',
     apply: () =>
       patch(
-        Failovers,
-        'order',
+        FailoverRunner,
+        'requestFailover',
         (original) =>
-          function (this: Failovers, master, _mode, outcome) {
+          function (this: FailoverRunner, master, _mode, outcome) {
             original.call(this, master, 'forced', outcome);
           },
       ),

@@ -37,7 +37,7 @@ testMutations([
     apply: () =>
       patch(
         DeferredWrites,
-        'take',
+        'accept',
         (take) =>
           function (this: DeferredWrites, ...args) {
             const { propagation } = (Reflect.get(this, 'client') as Client).server;

@@ -71,7 +71,7 @@ testMutations([
               this,
               session,
               backlog,
-              this.recorder.spans[this.recorder.placeOf(offset)].offset,
+              this.recorder.spans[this.recorder.spanIndexOf(offset)].offset,
             );
           },
       ),

@@ -1,7 +1,7 @@
 /** Patches of durable groups that the mutations of several subjects use. */
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import type { ServerFacts } from '../../../src/failover/durable/steps.js';
+import type { ServerFacts } from '../../../src/failover/durable/machine-types.js';
 import { patch, type Patch } from './patch.js';
 
 type Description = ReturnType<VoterState['describe']>;
@@ -38,7 +38,7 @@ export function takeRecoveringForWhole(): Patch[] {
     (original) =>
       function (this: VoterState, start, facts) {
         original.call(this, start, facts);
-        this.noteWhole();
+        this.markIntact();
       },
   );
 }

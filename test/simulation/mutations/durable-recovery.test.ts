@@ -1,5 +1,5 @@
 /** Deliberate faults in the way that a durable group gets a master again. */
-import { MasterFitness } from '../../../src/cluster/master-fitness.js';
+import { MasterHealth } from '../../../src/cluster/master-health.js';
 import { CatchUp } from '../../../src/failover/durable/catch-up.js';
 import { GroupMachine } from '../../../src/failover/durable/group-machine.js';
 import { allMembers } from '../../../src/failover/durable/group-record.js';
@@ -18,7 +18,7 @@ import { patch, wrapGetter } from './patch.js';
 testMutations([
   {
     name: 'no candidate copies the last writes from a replica that must not take over',
-    apply: () => patch(CatchUp, 'noteDefeat', () => () => undefined),
+    apply: () => patch(CatchUp, 'onElectionLost', () => () => undefined),
     plan: lastWritesAtPriorityZeroScenario,
     rules: ['availability'],
   },
@@ -61,13 +61,13 @@ testMutations([
   },
   {
     name: 'an isolated master answers sentinels',
-    apply: () => wrapGetter(DurableGroup, 'asksToBeReplaced', () => false),
+    apply: () => wrapGetter(DurableGroup, 'requestsReplacement', () => false),
     plan: masterCutFromReplicas,
     rules: ['availability'],
   },
   {
     name: 'a shard keeps its isolated master',
-    apply: () => wrapGetter(MasterFitness, 'hasLostMaster', () => false),
+    apply: () => wrapGetter(MasterHealth, 'hasLostMaster', () => false),
     plan: shardMasterCutFromReplicas,
     rules: ['availability'],
   },

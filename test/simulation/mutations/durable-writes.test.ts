@@ -7,7 +7,7 @@ import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
 import { Voter } from '../../../src/failover/durable/voter.js';
 import { AcknowledgedStream } from '../../../src/replication/group/acknowledged-stream.js';
-import { Lease } from '../../../src/replication/group/lease.js';
+import { ReadLease } from '../../../src/replication/group/read-lease.js';
 import { MemberOffsets } from '../../../src/replication/group/member-offsets.js';
 import { UnconfirmedKeys } from '../../../src/replication/group/unconfirmed-keys.js';
 import { HeldReplies } from '../../../src/engine/server/clients/held-replies.js';
@@ -16,7 +16,7 @@ import { Acknowledger } from '../../../src/replication/replica/acknowledger.js';
 import {
   cutOffScenario,
   durableScenario,
-  LONE_CANDIDATE,
+  ISOLATED_CANDIDATE,
   LONGER_OLD_HISTORY,
   masterAloneWithLogScenario,
   NEWCOMER_ELECTED,
@@ -24,8 +24,8 @@ import {
   PROMISE_NEEDED,
   promotionWithinLeaseScenario,
   REPLACED_WITH_REPLIES,
-  SECOND_COPY_LOST,
-  STRANGER_JOINS,
+  IN_SYNC_REPLICA_LOST,
+  NEW_REPLICA_JOINS_ISOLATED_MASTER,
   VOTER_STAYS_WITH_MASTER,
 } from '../../simulator/scenarios/durable-scenarios.js';
 import { replicasAtOneAddress, unwritableGroupFile } from '../../simulator/scenarios/operator-scenarios.js';
@@ -41,7 +41,7 @@ testMutations([
     apply: () =>
       patch(
         Voter,
-        'takeRequest',
+        'handleVoteRequest',
         (original) =>
           function (this: Voter, step, request) {
             return original.call(this, step, request, NO_TERM);
@@ -155,7 +155,7 @@ testMutations([
         if (record === null) return answer;
         return { ...answer, record: { ...record, acknowledgements: record.acknowledgements + 1 } };
       }),
-    plan: (seed) => durableScenario(seed, LONE_CANDIDATE),
+    plan: (seed) => durableScenario(seed, ISOLATED_CANDIDATE),
     timings: 3,
     // A restarted master writes the wrong number into its next record, and may then wait for replicas that do not exist.
     rules: [...RULES, 'liveness', 'availability'],
@@ -173,7 +173,7 @@ testMutations([
   },
   {
     name: 'a master answers reads without knowing that it still is the master',
-    apply: () => patch(Lease, 'ageMs', () => () => 0),
+    apply: () => patch(ReadLease, 'ageMs', () => () => 0),
     plan: (seed) => cutOffScenario(seed, 1),
     timings: 5,
     rules: RULES,
@@ -218,7 +218,7 @@ testMutations([
             this.canConfirmReads = true;
           },
       ),
-    plan: (seed) => durableScenario(seed, STRANGER_JOINS),
+    plan: (seed) => durableScenario(seed, NEW_REPLICA_JOINS_ISOLATED_MASTER),
     timings: 5,
     rules: RULES,
   },
@@ -232,7 +232,7 @@ testMutations([
   {
     name: 'a replica that has lost its data is taken for whole',
     apply: takeRecoveringForWhole,
-    plan: (seed) => durableScenario(seed, SECOND_COPY_LOST),
+    plan: (seed) => durableScenario(seed, IN_SYNC_REPLICA_LOST),
     timings: 3,
     rules: RULES,
   },
@@ -248,7 +248,7 @@ testMutations([
         }));
         return { ...facts, replicas };
       }),
-    plan: (seed) => durableScenario(seed, STRANGER_JOINS),
+    plan: (seed) => durableScenario(seed, NEW_REPLICA_JOINS_ISOLATED_MASTER),
     timings: 5,
     rules: RULES,
   },

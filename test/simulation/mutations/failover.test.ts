@@ -1,8 +1,8 @@
 /** Deliberate faults in the votes of sentinels and cluster nodes, and in their choice of a successor. */
-import { Lineage } from '../../../src/cluster/lineage.js';
+import { DatasetLineage } from '../../../src/cluster/dataset-lineage.js';
 import { ClusterView } from '../../../src/cluster/view/cluster-view.js';
 import { NodesStore } from '../../../src/cluster/nodes-file/store.js';
-import { Agreement } from '../../../src/failover/agreement.js';
+import { FailureAgreement } from '../../../src/failover/failure-agreement.js';
 import { Election } from '../../../src/failover/election.js';
 import { Leadership } from '../../../src/failover/leadership.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
@@ -82,7 +82,7 @@ testMutations([
     apply: () =>
       patch(
         NodesStore,
-        'whenBindingSaved',
+        'whenSafeToSend',
         () =>
           function (run) {
             run();
@@ -96,7 +96,7 @@ testMutations([
     apply: () =>
       patch(
         VoteLedger,
-        'stand',
+        'startCandidacy',
         (original) =>
           function (this: VoteLedger, subject, self) {
             const { epoch } = this.voteOn(subject);
@@ -112,10 +112,10 @@ testMutations([
     name: 'a single sentinel confirms that a master is down',
     apply: () =>
       patch(
-        Agreement,
-        'weigh',
+        FailureAgreement,
+        'evaluate',
         (original) =>
-          function (this: Agreement, nowMs, suspected, agreeing) {
+          function (this: FailureAgreement, nowMs, suspected, agreeing) {
             return original.call(this, nowMs, suspected, agreeing, 1);
           },
       ),
@@ -182,7 +182,7 @@ testMutations([
   },
   {
     name: 'a replica does not notice that it belongs to another shard',
-    apply: () => patch(Lineage, 'beforeFollowing', () => () => false),
+    apply: () => patch(DatasetLineage, 'beforeFollowing', () => () => false),
     plan: (seed) => clusterScenario(seed, REPLICA_MOVES, { validityFactor: 0 }),
     timings: 3,
     rules: ['shard-data'],

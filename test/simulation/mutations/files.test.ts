@@ -1,6 +1,6 @@
 /** Deliberate faults in the handling of files and of snapshots that a replica cannot load. */
 import { Eligibility } from '../../../src/cluster/eligibility.js';
-import { Rewrites } from '../../../src/engine/persistence/aof/rewrites.js';
+import { RewriteScheduler } from '../../../src/engine/persistence/aof/rewrite-scheduler.js';
 import { DatasetLoss } from '../../../src/engine/persistence/dataset-loss.js';
 import { Saving } from '../../../src/engine/persistence/saving.js';
 import {
@@ -99,10 +99,10 @@ testMutations([
     name: 'a received snapshot becomes the base of the log with a command after its end',
     apply: () =>
       patch(
-        Rewrites,
+        RewriteScheduler,
         'beginWith',
         (begin) =>
-          function (this: Rewrites, received) {
+          function (this: RewriteScheduler, received) {
             received?.handle.writeSync(encodeCommands([['SET', 'stray', '1']]));
             received?.handle.sync(() => undefined);
             begin.call(this, received);
@@ -139,7 +139,7 @@ testMutations([
   },
   {
     name: 'a cluster replica that has lost its dataset stands for election',
-    apply: () => patch(Eligibility, 'obstacle', () => () => null),
+    apply: () => patch(Eligibility, 'blocker', () => () => null),
     plan: onlyReplicaLosesData,
     rules: ['lost-replica'],
   },

@@ -48,7 +48,7 @@ function minorityWithServers(seed: string): Plan {
 testMutations([
   {
     name: 'sentinels forget all others that they do not reach',
-    apply: () => patch(LostInstances, 'isLeftOver' as never, () => (() => true) as never),
+    apply: () => patch(LostInstances, 'isStale' as never, () => (() => true) as never),
     plan: minorityWithServers,
     timings: 2,
     rules: ['election-majority'],

@@ -2,15 +2,15 @@
 import { at } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
 import { FileChecksums } from '../../../src/engine/persistence/aof/file-checksums.js';
-import { LogTail } from '../../../src/engine/persistence/aof/log-tail.js';
+import { AofTail } from '../../../src/engine/persistence/aof/aof-tail.js';
 import { WatermarkFile } from '../../../src/engine/persistence/aof/watermark.js';
 import { FingerprintWalk } from '../../../src/engine/persistence/fingerprint/fingerprint-walk.js';
 import { ValueHasher } from '../../../src/engine/persistence/fingerprint/value-hasher.js';
 import { HistoryOffer } from '../../../src/failover/durable/history-offer.js';
-import { Comparison } from '../../../src/replication/consistency/comparison.js';
+import { FingerprintComparison } from '../../../src/replication/consistency/fingerprint-comparison.js';
 import { Consistency } from '../../../src/replication/consistency/consistency.js';
 import { CheckedGroup } from '../../support/checked-group.js';
-import { DEAD_WRITE } from '../../support/parted-group.js';
+import { DEAD_WRITE } from '../../support/diverged-group.js';
 import { testMutations, testMutationsWith } from './mutation.js';
 import { patch, patchGetter } from './patch.js';
 import { withProcedure } from './served-plans.js';
@@ -90,7 +90,7 @@ const RULES = {
     return group.keptWrites.some(([name, text]) => name.startsWith('lost-') && text.includes('rare'));
   },
   'whole-after-rewind'(group: CheckedGroup) {
-    group.part(DEAD_WRITE)();
+    group.divergeMaster(DEAD_WRITE)();
     group.until(() => group.stage === 'loading');
     group.each('abc', 'kill');
     group.each('a', 'start');
@@ -110,7 +110,7 @@ const MUTATIONS = [
     'wrong-server-named',
     () =>
       patch(
-        Comparison,
+        FingerprintComparison,
         'chooseReference',
         () =>
           ([master]) =>
@@ -135,7 +135,7 @@ const MUTATIONS = [
   [
     'a rewind keeps nothing',
     'last-copy-kept',
-    () => patch(LogTail, 'copyTo', () => (_path, done) => done(null)),
+    () => patch(AofTail, 'copyTo', () => (_path, done) => done(null)),
   ],
   [
     'a rewind takes acknowledged writes for unacknowledged ones',

@@ -1,8 +1,8 @@
 /** Deliberate faults in the journal of the AOF, and in the handling of failed fsyncs. */
 import type { FileHandle } from '../../../src/base/platform/platform.js';
-import { AppendLog } from '../../../src/engine/persistence/aof/append-log.js';
+import { AofAppender } from '../../../src/engine/persistence/aof/aof-appender.js';
 import { Journal } from '../../../src/engine/persistence/aof/journal/journal.js';
-import { LogDirectory } from '../../../src/engine/persistence/aof/log-directory.js';
+import { AofDirectory } from '../../../src/engine/persistence/aof/aof-directory.js';
 import { FailedSyncs } from '../../../src/engine/persistence/aof/recovery/failed-syncs.js';
 import { IncrementCopy } from '../../../src/engine/persistence/aof/recovery/increment-copy.js';
 import { JournalReplay } from '../../../src/engine/persistence/aof/recovery/journal-replay.js';
@@ -110,7 +110,7 @@ testMutations([
     name: 'a record of the journal follows a write that is not durable',
     apply: () =>
       patch(
-        AppendLog,
+        AofAppender,
         'copyToJournal' as never,
         (copy: () => void) =>
           function (this: { durable: number; readonly written: number }) {
@@ -128,7 +128,7 @@ testMutations([
     name: `a running server forgets a failed fsync (${persistence})`,
     apply: () =>
       patch(
-        AppendLog,
+        AofAppender,
         'syncFailed' as never,
         () => ((_file: unknown, _error: Error, done: Done) => done(null)) as never,
       ),
@@ -159,11 +159,11 @@ testMutationsWith(() => {
       all(
         patch(Journal, 'close', () => (done) => done(null)),
         patch(
-          LogDirectory,
+          AofDirectory,
           'truncate',
           () =>
-            function (this: LogDirectory, path, sizeBytes, done) {
-              const cut = Reflect.get(this, 'truncateFile') as LogDirectory['truncate'];
+            function (this: AofDirectory, path, sizeBytes, done) {
+              const cut = Reflect.get(this, 'truncateFile') as AofDirectory['truncate'];
               this.watermark.remove(() => cut.call(this, path, sizeBytes, done));
             },
         ),

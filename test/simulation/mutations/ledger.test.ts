@@ -86,7 +86,7 @@ testMutationsWith<Rule>(
       apply: () =>
         patch(
           ConfigFiles,
-          'takeCommands',
+          'recordCommands',
           (original) =>
             function (this: ConfigFiles, _members, assignments) {
               original.call(this, null, assignments);

@@ -1,10 +1,10 @@
 /** Deliberate faults in the messages that servers keep for a proxy's subscribers, and in the proxy's use of them. */
 import { ShardMap } from '../../../src/proxy/cluster/map/shard-map.js';
 import { MessageOrder } from '../../../src/proxy/cluster/messages/message-order.js';
-import { MessagePlace } from '../../../src/proxy/messages/message-place.js';
-import { Listeners } from '../../../src/instance/sessions/messages/listeners.js';
+import { MessagePosition } from '../../../src/proxy/messages/message-position.js';
+import { ProxySubscribers } from '../../../src/instance/sessions/messages/proxy-subscribers.js';
 import { MessageBacklog } from '../../../src/instance/sessions/messages/message-backlog.js';
-import { MessageKeeper } from '../../../src/instance/sessions/messages/message-keeper.js';
+import { MessageBacklogController } from '../../../src/instance/sessions/messages/backlog-controller.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import { PROXY } from '../../simulator/plan/server-names.js';
 import { ALL_STEPS } from '../../simulator/run/slot-move.js';
@@ -98,10 +98,10 @@ testMutations([
     name: 'a replay leaves out the missed messages',
     apply: () =>
       patch(
-        Listeners,
+        ProxySubscribers,
         'replay',
         (original) =>
-          function (this: Listeners, client, backlog) {
+          function (this: ProxySubscribers, client, backlog) {
             return original.call(this, client, backlog, `${backlog?.id}:${backlog?.end}`, 0);
           },
       ),
@@ -110,13 +110,13 @@ testMutations([
   },
   {
     name: 'a proxy does not count the messages after its place',
-    apply: () => patch(MessagePlace, 'count', () => () => undefined),
+    apply: () => patch(MessagePosition, 'count', () => () => undefined),
     plan: lostMaster,
     rules: RULES,
   },
   {
     name: 'keyspace events are not kept',
-    apply: () => patch(MessageKeeper, 'keepEvent', () => () => false),
+    apply: () => patch(MessageBacklogController, 'retainEvent', () => () => false),
     plan: lostMaster,
     rules: RULES,
   },
@@ -139,10 +139,10 @@ testMutations([
     name: 'a subscriber gets messages before the replicas have them',
     apply: () =>
       patch(
-        Listeners,
+        ProxySubscribers,
         'add',
         (original) =>
-          function (this: Listeners, client, backlog) {
+          function (this: ProxySubscribers, client, backlog) {
             original.call(this, client, backlog);
             Object.defineProperty(client, 'plainReplyBytes', {
               get: () => client.reply.pendingBytes,

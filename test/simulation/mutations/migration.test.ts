@@ -5,10 +5,10 @@ import { MigrationTarget } from '../../../src/instance/migration/migration-targe
 import type { MigrationContext } from '../../../src/operations/migration/context.js';
 import { CopyGuard } from '../../../src/operations/migration/copying/copy-guard.js';
 import { ShardCopier } from '../../../src/operations/migration/copying/shard-copier.js';
-import { SourceIdentity } from '../../../src/operations/migration/identity.js';
+import { SourceIdentity } from '../../../src/operations/migration/source-identity.js';
 import { Losses } from '../../../src/operations/migration/losses.js';
 import { Rollback } from '../../../src/operations/migration/rollback.js';
-import { Side } from '../../../src/operations/migration/side.js';
+import { MigrationSide } from '../../../src/operations/migration/migration-side.js';
 import { Census } from '../../../src/operations/migration/source/census.js';
 import { KeyReader } from '../../../src/operations/migration/source/key-reading.js';
 import { SourceSnapshots } from '../../../src/operations/migration/source/snapshots.js';
@@ -35,10 +35,10 @@ const MUTATIONS: Record<string, () => Patch[]> = {
     ),
   "a cutover does not fence the source's replicas": () =>
     patch(
-      Side,
+      MigrationSide,
       'inventory',
       (original) =>
-        async function (this: Side) {
+        async function (this: MigrationSide) {
           const { servers, ...rest } = await original.call(this);
           return { servers: servers.filter(({ info }) => info.get('role') === 'master'), ...rest };
         },
@@ -66,14 +66,14 @@ const skipped = () => (): Promise<void> => Promise.resolve();
 /** As in release 0.5.0: only the owners of slots are read, and nothing counts the keys. */
 const ignoreMovedKeys = (): Patch[] =>
   all(
-    patch(Census, 'openSlotProblem', () => () => null),
+    patch(Census, 'openSlotError', () => () => null),
     patch(CountCheck, 'expectNoShortfall', skipped),
     patch(ShardCopier, 'expectSettledSlots', skipped),
     patch(
-      Side,
+      MigrationSide,
       'shards',
       (original) =>
-        async function (this: Side) {
+        async function (this: MigrationSide) {
           const shards = await original.call(this);
           return Object.assign(shards, { openSlot: null, states: shards.masters });
         },
@@ -84,10 +84,10 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
   'the fence overlooks a replica behind NAT': {
     apply: () =>
       patch(
-        Side,
+        MigrationSide,
         'inventory',
         (original) =>
-          async function (this: Side, earlier) {
+          async function (this: MigrationSide, earlier) {
             return { ...(await original.call(this, earlier)), unreachable: [] };
           },
       ),
@@ -167,7 +167,7 @@ const RANDOM_MUTATIONS: Record<string, RandomMutation> = {
   'a rollback accepts an unrelated target': {
     apply: () =>
       all(
-        patch(Rollback, 'expectOwnSource', skipped),
+        patch(Rollback, 'expectRecordedSource', skipped),
         patch(Losses, 'ofSource', () => () => Promise.resolve(null)),
         // Without its mark a fence belongs to any migration.
         patch(

@@ -1,7 +1,7 @@
 /** Deliberate faults in the use of host names. */
-import { HostNames } from '../../../src/base/platform/host-names.js';
+import { DnsCache } from '../../../src/base/platform/dns-cache.js';
 import { withIp, type InstanceAddress } from '../../../src/sentinel/instances/address.js';
-import { FollowedAddress } from '../../../src/sentinel/instances/followed-address.js';
+import { TrackedAddress } from '../../../src/sentinel/instances/tracked-address.js';
 import { MonitoredMaster } from '../../../src/sentinel/instances/master.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import {
@@ -20,11 +20,11 @@ function connectionsBreak(name: string): Fault[] {
 }
 
 function forgetAddresses(): Patch[] {
-  return patch(HostNames, 'lastAnswer' as never, () => (() => undefined) as never);
+  return patch(DnsCache, 'lastResult' as never, () => (() => undefined) as never);
 }
 
 function dropAddress(original: (resolved: InstanceAddress | null) => void) {
-  return function (this: FollowedAddress, resolved: InstanceAddress | null): void {
+  return function (this: TrackedAddress, resolved: InstanceAddress | null): void {
     original.call(this, resolved ?? withIp(this.address, ''));
   };
 }
@@ -35,7 +35,7 @@ testMutations([
     apply: () =>
       all(
         forgetAddresses(),
-        patch(FollowedAddress, 'takeAddress' as never, dropAddress as never),
+        patch(TrackedAddress, 'onResolved' as never, dropAddress as never),
         patchGetter(MonitoredMaster, 'isOnlyUnresolved', () => false),
       ),
     plan: (seed) => {

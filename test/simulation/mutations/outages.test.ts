@@ -1,7 +1,7 @@
 /** Deliberate faults after which a group that could serve does not. */
-import { PassedOverCampaign } from '../../../src/failover/durable/policies/directed.js';
-import { LogStall } from '../../../src/engine/server/log-stall.js';
-import { Reinstatement } from '../../../src/sentinel/failover/reinstatement.js';
+import { PassedOverCampaign } from '../../../src/failover/durable/policies/directed-policy.js';
+import { FsyncStall } from '../../../src/engine/server/fsync-stall.js';
+import { Reinstatement } from '../../../src/sentinel/failover/master-reinstatement.js';
 import {
   masterDiskHangs,
   masterFollowsEmptyReplica,
@@ -10,7 +10,7 @@ import {
 import { simulate, testMutations, testMutationsWith } from './mutation.js';
 import { patch, type Patch } from './patch.js';
 
-const ignoreStalls = (): Patch[] => patch(LogStall, 'noteWaiting', () => () => undefined);
+const ignoreStalls = (): Patch[] => patch(FsyncStall, 'recordWaiting', () => () => undefined);
 
 /** Stock sentinels never promote the server that they monitor, so the servers must manage without that. */
 const withoutReinstatement: typeof simulate = async (plan) => {

@@ -1,5 +1,5 @@
 /** Deliberate faults in replication, snapshots and the log. */
-import { AppendLog } from '../../../src/engine/persistence/aof/append-log.js';
+import { AofAppender } from '../../../src/engine/persistence/aof/aof-appender.js';
 import { CommandBuffer } from '../../../src/engine/persistence/aof/command-buffer.js';
 import { KeyspaceLoader } from '../../../src/engine/persistence/loading/keyspace-loader.js';
 import { SnapshotWalk } from '../../../src/engine/persistence/snapshot/snapshot-walk.js';
@@ -116,10 +116,10 @@ testMutations([
     name: 'the log omits one command',
     apply: () =>
       patch(
-        AppendLog,
+        AofAppender,
         'append',
         (original) =>
-          function (this: AppendLog, databaseIndex, bytes, start, end, shared) {
+          function (this: AofAppender, databaseIndex, bytes, start, end, shared) {
             if (!bytes.subarray(start, end).includes('\r\nZADD\r\n'))
               original.call(this, databaseIndex, bytes, start, end, shared);
           },

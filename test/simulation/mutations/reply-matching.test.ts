@@ -1,6 +1,6 @@
 /** Faults that need a large value or a full proxy. No plan is written for them: random seeds must find them with their shrunk knobs. */
 import { CommandSequence } from '../../../src/proxy/links/command-sequence.js';
-import { Sender } from '../../../src/proxy/links/sender.js';
+import { CommandSender } from '../../../src/proxy/links/command-sender.js';
 import { ProxySession } from '../../../src/proxy/sessions/proxy-session.js';
 import { NO_TAG } from '../../../src/base/resp/reply-tags.js';
 import { ReplyTagger } from '../../../src/instance/sessions/reply-tagger.js';
@@ -19,10 +19,10 @@ function uncountedPing(onSkipped?: (session: ProxySession, sequence: CommandSequ
   let opening: ProxySession | null = null;
   return all(
     patch(
-      Sender,
+      CommandSender,
       'ping',
       (original) =>
-        function (this: Sender, onReply) {
+        function (this: CommandSender, onReply) {
           const session = this['session'];
           opening = session['phase'] === 'opening' ? session : null;
           original.call(this, onReply);
@@ -31,7 +31,7 @@ function uncountedPing(onSkipped?: (session: ProxySession, sequence: CommandSequ
     ),
     patch(
       CommandSequence,
-      'addOwn',
+      'addInternal',
       (original) =>
         function (this: CommandSequence, lengthBytes) {
           if (opening === null) return original.call(this, lengthBytes);
@@ -53,7 +53,7 @@ function uncountedPingWithoutChecks(): Patch[] {
       'readOutcome',
       (original) =>
         function (this: ProxySession, link, reply) {
-          for (const sequence of skipped.get(this)?.splice(0) ?? []) sequence.addOwn(0);
+          for (const sequence of skipped.get(this)?.splice(0) ?? []) sequence.addInternal(0);
           return original.call(this, link, reply);
         },
     ),

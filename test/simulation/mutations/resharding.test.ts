@@ -1,5 +1,5 @@
 /** Deliberate faults in slot moves that show when one end of the move fails. */
-import { LeftOverSlots } from '../../../src/cluster/left-over-slots.js';
+import { LeftoverSlots } from '../../../src/cluster/leftover-slots.js';
 import { OpenSlots } from '../../../src/cluster/open-slots/open-slots.js';
 import { SlotTargetCopies } from '../../../src/cluster/open-slots/target-copies.js';
 import { ForeignKeys } from '../../../src/cluster/slot-migration/foreign-keys.js';
@@ -67,7 +67,7 @@ testMutations([
   },
   {
     name: 'a successor leaves the latest slot with its former master',
-    apply: () => patch(LeftOverSlots, 'handle', () => NOTHING),
+    apply: () => patch(LeftoverSlots, 'handle', () => NOTHING),
     plan: (seed) => {
       const faults = [
         at(100, 0, { kind: 'command', target: 'm2', args: ['CLUSTER', 'BUMPEPOCH'] }),
@@ -97,10 +97,10 @@ testMutations([
         patch(OpenSlots, 'takeOver', () => NOTHING),
         patch(
           ForeignKeys,
-          'keepUnexplained',
+          'keepUntrackedKeys',
           () =>
             function (this: ForeignKeys) {
-              this['parts'].context.view.givenAway.add(MOVED_SLOT as Slot);
+              this['dependencies'].context.view.givenAway.add(MOVED_SLOT as Slot);
             },
         ),
       ),
@@ -126,7 +126,7 @@ testMutations([
   },
   {
     name: 'a source sends clients to the old copy of a key that they have deleted',
-    apply: () => patch(SlotTargetCopies, 'noteChange', () => NOTHING),
+    apply: () => patch(SlotTargetCopies, 'onKeyChanged', () => NOTHING),
     plan: sourceDiesInMigrate,
     timings: 3,
     rules: ['moved-keys'],

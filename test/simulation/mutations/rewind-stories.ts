@@ -1,14 +1,14 @@
 /** Faults at exact steps of going back, on bare servers. A story returns the rule that it finds broken, or null. */
 import { encodeCommands } from '../../../src/base/resp/command-writer.js';
-import { DEAD_WRITE, PartedGroup } from '../../support/parted-group.js';
+import { DEAD_WRITE, DivergedGroup } from '../../support/diverged-group.js';
 
 export type Story = () => string | null;
 
 const SLOW_LOADS = 'key-load-delay 400000';
 
 /** Waits for a master, which must have this acknowledged key. */
-function verdict(group: PartedGroup, key: string): string | null {
-  if (!group.takesWrite(20_000)) return 'majority-serves';
+function verdict(group: DivergedGroup, key: string): string | null {
+  if (!group.acceptsWrite(20_000)) return 'majority-serves';
   return group.call(group.masters[0], 'EXISTS', key) === 1 ? null : 'durable-writes';
 }
 
@@ -16,20 +16,20 @@ function verdict(group: PartedGroup, key: string): string | null {
  * Only `a` and `b` have the acknowledged key `rare`. `c` votes for `b`, and dies before it has that key.
  * @param sharesMark the log of `a` has no mark between that key and an unconfirmed one
  */
-function withUnconfirmedSuccessor(sharesMark: boolean): PartedGroup {
-  const group = new PartedGroup({ directives: [SLOW_LOADS, 'durable-lease 250'] }).watch();
+function withUnconfirmedSuccessor(sharesMark: boolean): DivergedGroup {
+  const group = new DivergedGroup({ directives: [SLOW_LOADS, 'durable-lease 250'] }).watch();
   group.call('a', 'CONFIG', 'SET', 'rdb-key-save-delay', 60_000_000);
   const heals = [group.cut('a', 'c')];
   const mendDisk = sharesMark ? group.member('a').host.disk.faults.hang('.incr.aof') : null;
   // Nothing is written to a new increment until the earlier one is synced.
-  if (sharesMark) group.tell(['BGREWRITEAOF']);
+  if (sharesMark) group.sendWithoutWaiting(['BGREWRITEAOF']);
   let isAcknowledged = false;
   group.send('a', ['SET', 'rare', 1], (reply) => (isAcknowledged = reply === 'OK'));
   group.advance(60);
   heals.push(group.cut('a', 'b'));
-  group.tell(DEAD_WRITE);
+  group.sendWithoutWaiting(DEAD_WRITE);
   mendDisk?.();
-  group.tell(['CONFIG', 'SET', 'rdb-key-save-delay', 0]);
+  group.sendWithoutWaiting(['CONFIG', 'SET', 'rdb-key-save-delay', 0]);
   group.until(() => group.successor !== '');
   if (!isAcknowledged || group.successor !== 'b')
     throw new Error(`The story has gone another way. ${group.describe()}`);
@@ -38,7 +38,7 @@ function withUnconfirmedSuccessor(sharesMark: boolean): PartedGroup {
   return group;
 }
 
-function loseSuccessor(group: PartedGroup): string | null {
+function loseSuccessor(group: DivergedGroup): string | null {
   group.replaceDisk('b', []);
   group.each('bc', 'start');
   return verdict(group, 'rare');
@@ -46,7 +46,7 @@ function loseSuccessor(group: PartedGroup): string | null {
 
 export const successorLostAfterCut: Story = () => {
   const group = withUnconfirmedSuccessor(true);
-  group.until(() => group.stage === 'loading' || group.copies > 0);
+  group.until(() => group.stage === 'loading' || group.fullSyncs > 0);
   return loseSuccessor(group);
 };
 
@@ -69,7 +69,7 @@ export const successorKilledDuringLoad: Story = () => {
 export const powerFailureAfterCutAtStart: Story = () => {
   const group = withUnconfirmedSuccessor(false);
   const heal = group.isolate();
-  group.tell(['SHUTDOWN', 'NOSAVE', 'NOW']);
+  group.sendWithoutWaiting(['SHUTDOWN', 'NOSAVE', 'NOW']);
   group.until(() => !group.member('a').isRunning);
   heal();
   group.each('a', 'start');
@@ -82,9 +82,9 @@ export const powerFailureAfterCutAtStart: Story = () => {
 
 /** The unconfirmed writes are in two increments. Power fails when one of them is cut, and `a` starts alone. */
 export const powerFailureBetweenCuts: Story = () => {
-  const group = new PartedGroup({ fsync: 'always' }).watch();
+  const group = new DivergedGroup({ fsync: 'always' }).watch();
   group.call('a', 'CONFIG', 'SET', 'rdb-key-save-delay', 60_000_000);
-  group.part(DEAD_WRITE, ['BGREWRITEAOF'], ['SET', 'dead-too', 1])();
+  group.divergeMaster(DEAD_WRITE, ['BGREWRITEAOF'], ['SET', 'dead-too', 1])();
   const paths = group
     .filesOf('a')
     .flatMap(([path, text]) => (path.endsWith('.incr.aof') && text.includes('\ndead') ? [path] : []));
@@ -102,8 +102,8 @@ export const powerFailureBetweenCuts: Story = () => {
 
 /** The unconfirmed write is also in the journal of `a`. It must be gone when `a` has loaded its shortened log. */
 export const journaledDeadWrite: Story = () => {
-  const group = new PartedGroup({ fsync: 'always' }).watch();
-  const heal = group.part(DEAD_WRITE);
+  const group = new DivergedGroup({ fsync: 'always' }).watch();
+  const heal = group.divergeMaster(DEAD_WRITE);
   if (!group.filesOf('a').some(([path, text]) => path.includes('.journal-') && text.includes('\ndead')))
     throw new Error('The unconfirmed write is not in the journal');
   heal();
@@ -115,7 +115,7 @@ export const journaledDeadWrite: Story = () => {
 
 /** No proxy resumes the session, so the successor still has it when `a` returns. */
 export const unconfirmedWriteInSession: Story = () => {
-  const group = new PartedGroup();
+  const group = new DivergedGroup();
   const { address: host, port } = group.member('a');
   const { network } = group.virtualWorld.createProcess('proxy');
   const send = (...command: string[]): unknown => connection.write(encodeCommands([command]));
@@ -136,13 +136,13 @@ export const unconfirmedWriteInSession: Story = () => {
   );
   group.advance(100);
   send('INCR', 'count');
-  group.part()();
+  group.divergeMaster()();
   return group.awaitReturn() && 'returned-data';
 };
 
 /** An operator forces `c`, which lacks an acknowledged key of `a` and `b`. */
 export const lossAccepted: Story = () => {
-  const group = new PartedGroup().watch();
+  const group = new DivergedGroup().watch();
   group.each('c', 'kill');
   group.call('a', 'SET', 'rare', 1);
   group.each('ab', 'kill');
@@ -158,7 +158,7 @@ export const lossAccepted: Story = () => {
 
 /** `a` has left its log unloaded, and both others are lost before its snapshot. An operator goes on with that log. */
 export const othersLostBeforeSnapshot: Story = () => {
-  const group = new PartedGroup().watch();
+  const group = new DivergedGroup().watch();
   group.startWithUselessLog();
   group.each('bc', 'kill');
   group.advance(3000);
@@ -168,7 +168,7 @@ export const othersLostBeforeSnapshot: Story = () => {
 
 /** `a` is replaced, and does not know it. `b` has a write of the next term, restarts, and reaches only `a`. */
 export const startBesideReplacedMaster: Story = () => {
-  const group = new PartedGroup({ shape: 'directed' });
+  const group = new DivergedGroup({ shape: 'directed' });
   const heal = group.isolate();
   group.untilHolds(() => group.call('b', 'REPLICAOF', 'NO', 'ONE') === 'OK');
   group.call('c', 'REPLICAOF', group.address('b'), group.member('b').port);

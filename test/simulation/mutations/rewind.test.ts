@@ -1,10 +1,10 @@
 /** Deliberate faults in the way that a copy goes back to the point where the histories part. */
 import { HistoryOffer } from '../../../src/failover/durable/history-offer.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
-import { LogSearch } from '../../../src/engine/persistence/aof/log-search.js';
-import { LogTail } from '../../../src/engine/persistence/aof/log-tail.js';
+import { AofSearch } from '../../../src/engine/persistence/aof/aof-search.js';
+import { AofTail } from '../../../src/engine/persistence/aof/aof-tail.js';
 import { Rewind } from '../../../src/replication/rewind/rewind.js';
-import { StartInquiry } from '../../../src/replication/rewind/start-inquiry.js';
+import { StartupRewind } from '../../../src/replication/rewind/startup-rewind.js';
 import { Sessions } from '../../../src/instance/sessions/sessions.js';
 import { DECIDERS, REPLICAS } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
@@ -29,10 +29,10 @@ testMutations([
     name: 'a server cuts writes off its log, and keeps them in memory',
     apply: () =>
       patch(
-        LogSearch,
+        AofSearch,
         'onFileEnd',
         (original) =>
-          function (this: LogSearch, isTorn) {
+          function (this: AofSearch, isTorn) {
             original.call(this, isTorn);
             this.hasLaterCommands = false;
           },
@@ -61,7 +61,7 @@ testMutationsWith<keyof typeof stories>(
     },
     {
       name: 'a copy drops shared writes before other copies have confirmed them',
-      apply: () => patch(HistoryOffer, 'allowsCutAt', () => () => true),
+      apply: () => patch(HistoryOffer, 'allowsTruncationAt', () => () => true),
       plan: () => 'successorLostAfterCut',
       rules: ['durable-writes'],
     },
@@ -84,7 +84,7 @@ testMutationsWith<keyof typeof stories>(
       apply: () =>
         patch(
           VoterState,
-          'noteReloaded',
+          'onReloaded',
           (original) =>
             function (this: VoterState, dataset) {
               original.call(this, dataset, false);
@@ -95,13 +95,13 @@ testMutationsWith<keyof typeof stories>(
     },
     {
       name: 'a starting server cuts its log without saving its claim',
-      apply: () => patch(StartInquiry, 'saveClaim', () => (_saved, _offer, _cut, done) => done(null)),
+      apply: () => patch(StartupRewind, 'saveClaim', () => (_saved, _offer, _cut, done) => done(null)),
       plan: () => 'powerFailureAfterCutAtStart',
       rules: ['majority-serves'],
     },
     {
       name: 'the earlier increment is cut first',
-      apply: () => wrapGetter(LogTail, 'cuts', (cuts) => cuts.toReversed()),
+      apply: () => wrapGetter(AofTail, 'cuts', (cuts) => cuts.toReversed()),
       plan: () => 'powerFailureBetweenCuts',
       rules: ['log-position'],
     },
@@ -124,10 +124,10 @@ testMutationsWith<keyof typeof stories>(
           patch(HistoryOffer, 'isValidFor', () => () => true),
           patch(HistoryOffer, 'supersedes', () => () => true),
           patch(
-            LogSearch,
+            AofSearch,
             'run',
             (original) =>
-              function (this: LogSearch, done) {
+              function (this: AofSearch, done) {
                 Object.assign(Reflect.get(this, 'goal') as object, { endsAt: () => false });
                 original.call(this, done);
               },

@@ -1,7 +1,7 @@
 /** Deliberate faults in the elections of sentinels with many masters, and of a cluster with `cluster-election-delay fast`. */
-import { Placement } from '../../../src/cluster/placement.js';
+import { ElectionRanking } from '../../../src/cluster/election-ranking.js';
 import { Ballot } from '../../../src/failover/candidacy.js';
-import { Commitment } from '../../../src/failover/commitment.js';
+import { VoteCommitment } from '../../../src/failover/vote-commitment.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { Plan } from '../../simulator/plan/plan.js';
@@ -45,7 +45,7 @@ function candidatesInDifferentEpochs(seed: string): Plan {
 function separateEpochs(): Patch[] {
   return patch(
     VoteLedger,
-    'stand',
+    'startCandidacy',
     (original) =>
       function (this: VoteLedger, subject, self) {
         return original.call(this, subject, self);
@@ -77,7 +77,7 @@ testMutations([
     apply: () =>
       all(
         separateEpochs(),
-        patch(Commitment, 'excludes', () => () => false),
+        patch(VoteCommitment, 'excludes', () => () => false),
       ),
     plan: candidatesInDifferentEpochs,
     timings: 5,
@@ -85,7 +85,8 @@ testMutations([
   },
   {
     name: 'a fast replica does not give way to one with more data',
-    apply: () => patch(Placement, 'standing', () => () => ({ rank: 0, isRankCertain: true, queue: 0 })),
+    apply: () =>
+      patch(ElectionRanking, 'exactRank', () => () => ({ rank: 0, isRankCertain: true, queuePosition: 0 })),
     // Both replicas in turn lack the last writes.
     plan: (seed) =>
       clusterScenario(

@@ -84,7 +84,7 @@ testMutations([
   },
   {
     name: 'a master does not tell the sentinels that its group has formed',
-    apply: () => patch(Leader, 'formsWith', () => () => false),
+    apply: () => patch(Leader, 'becomesFormedWith', () => () => false),
     // The sentinels see the second group first, and can elect a leader only when the first one has formed.
     plan: (seed) =>
       lateFirstGroup(

@@ -1,10 +1,10 @@
 /** Deliberate faults in the way that `vedette serve` keeps users and settings, and meets the mistakes of operators and clients. */
 import { NO_CHANGES } from '../../../src/instance/administration/changes.js';
-import { ReplicaInquiry } from '../../../src/instance/administration/replica-inquiry.js';
-import { Commit } from '../../../src/member/access/commit.js';
+import { ReplicaChangeQuery } from '../../../src/instance/administration/replica-change-query.js';
+import { ChangeCommit } from '../../../src/member/access/change-commit.js';
 import { LedgerFile } from '../../../src/member/access/ledger-file.js';
 import { Ledger } from '../../../src/member/access/ledger.js';
-import { Admitter } from '../../../src/member/admission/admitter.js';
+import { AdmissionController } from '../../../src/member/admission/admission-controller.js';
 import { StallWatch } from '../../../src/engine/server/dispatch/stall-watch.js';
 import type { Fault } from '../../simulator/faults/fault.js';
 import type { ServedPlan } from '../../simulator/plan/plan.js';
@@ -23,7 +23,7 @@ testMutations([
     name: 'a change of users or settings is acknowledged, and stays at the master',
     apply: () =>
       all(
-        patch(Commit, 'reconcile', () => () => []),
+        patch(ChangeCommit, 'reconcile', () => () => []),
         patch(Ledger, 'changesAfter', () => () => NO_CHANGES),
       ),
     plan: (seed) => withChanges(seed, at(500, 1000, { kind: 'kill', target: 'node-1' })),
@@ -43,10 +43,10 @@ testMutations([
     name: 'a master with a closed gate ignores the changes of its replicas',
     apply: () =>
       patch(
-        ReplicaInquiry,
+        ReplicaChangeQuery,
         'tick',
         (original) =>
-          function (this: ReplicaInquiry, isInformed) {
+          function (this: ReplicaChangeQuery, isInformed) {
             Object.assign(this, { take: () => undefined });
             original.call(this, isInformed);
           },
@@ -56,13 +56,13 @@ testMutations([
   },
   {
     name: 'a member starts its parts without asking for its original',
-    apply: () => patch(Admitter, 'admits', () => () => true),
+    apply: () => patch(AdmissionController, 'admits', () => () => true),
     plan: withProcedure('copied folders'),
     rules: ['copies-apart'],
   },
   {
     name: 'a server does not name a script that takes much memory',
-    apply: () => patch(StallWatch, 'noteScriptMemory', () => () => undefined),
+    apply: () => patch(StallWatch, 'recordScriptMemory', () => () => undefined),
     plan: withProcedure('script that takes all memory'),
     rules: ['own-client'],
   },

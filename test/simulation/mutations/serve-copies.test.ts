@@ -1,5 +1,5 @@
 /** Deliberate faults in the judgement of which copies of a `vedette serve` group have all writes. */
-import { LogClaims } from '../../../src/failover/durable/log-claim.js';
+import { DurabilityClaims } from '../../../src/failover/durable/durability-claim.js';
 import { VoterState } from '../../../src/failover/durable/voter-state.js';
 import { Poller } from '../../../src/failover/durable/poll.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
@@ -23,7 +23,7 @@ testMutations([
     apply: () =>
       patch(
         Poller,
-        'take',
+        'onResponse',
         (original) =>
           function (this: Poller, step, id, address, result, peerHost) {
             const record = typeof result === 'string' ? null : result.record;
@@ -44,7 +44,7 @@ testMutations([
     apply: () =>
       patch(
         Poller,
-        'take',
+        'onResponse',
         (original) =>
           function (this: Poller, step, id, address, result, peerHost) {
             const answer = typeof result === 'string' ? result : { ...result, masterSyncedOffset: undefined };
@@ -97,18 +97,18 @@ testMutations([
     apply: () =>
       all(
         patch(
-          LogClaims,
-          'follow',
+          DurabilityClaims,
+          'update',
           (original) =>
-            function (this: LogClaims, ...args) {
+            function (this: DurabilityClaims, ...args) {
               if (this.current?.kind !== 'stopped') original.apply(this, args);
             },
         ),
         patch(
-          LogClaims,
+          DurabilityClaims,
           'limitOffset',
           (original) =>
-            function (this: LogClaims, log) {
+            function (this: DurabilityClaims, log) {
               return this.current?.kind === 'stopped' ? Infinity : original.call(this, log);
             },
         ),

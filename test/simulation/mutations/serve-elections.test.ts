@@ -1,13 +1,13 @@
 /** Deliberate faults in the failovers of `vedette serve`. */
 import { FailureDetector } from '../../../src/cluster/failure-detector.js';
-import { DiskPace } from '../../../src/failover/durable/disk-pace.js';
+import { DiskLatency } from '../../../src/failover/durable/disk-latency.js';
 import { Leader } from '../../../src/failover/durable/leader.js';
-import { ListedPolicy } from '../../../src/failover/durable/policies/listed.js';
+import { SelfElectingPolicy } from '../../../src/failover/durable/policies/self-electing-policy.js';
 import { Announcer } from '../../../src/member/sentinel-port/announcer.js';
 import { Poll } from '../../../src/failover/durable/poll.js';
 import { SaveProgress } from '../../../src/failover/durable/save-progress.js';
 import { DurableGroup } from '../../../src/replication/group/durable-group.js';
-import { FOR_GOOD } from '../../simulator/faults/fault.js';
+import { PERMANENT } from '../../simulator/faults/fault.js';
 import { withServedOperator } from '../../simulator/plan/families/index.js';
 import type { ServedPlan } from '../../simulator/plan/plan.js';
 import { at } from '../../simulator/scenarios/scenarios.js';
@@ -21,7 +21,7 @@ import { withVotesOfMasters } from './votes-of-masters.js';
 function masterBackForVotersOnly(seed: string): ServedPlan {
   const others = [4, 5, 6, 7, 8, 9].map((number) => `node-${number}`);
   const faults = [
-    at(200, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: ['node-2', 'node-3'] }),
+    at(200, PERMANENT, { kind: 'partition', left: ['node-1'], right: ['node-2', 'node-3'] }),
     at(200, 3500, { kind: 'partition', left: ['node-2'], right: ['node-3'] }),
     at(200, 1500, { kind: 'partition', left: ['node-1'], right: others }),
   ];
@@ -33,7 +33,7 @@ function masterForReplicasOnly(seed: string): ServedPlan {
   const others = [4, 5, 6, 7, 8, 9].map((number) => `node-${number}`);
   const faults = [
     ...['node-2', 'node-3'].map((target) => at(200, 2000, { kind: 'kill', target })),
-    at(300, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: others }),
+    at(300, PERMANENT, { kind: 'partition', left: ['node-1'], right: others }),
   ];
   return servedScenario(seed, faults, { shape: 'cluster' });
 }
@@ -42,7 +42,7 @@ function masterForReplicasOnly(seed: string): ServedPlan {
 function resetAndLostMaster(seed: string): ServedPlan {
   const faults = [
     at(700, 0, { kind: 'cut', left: ['node-1'], right: null }),
-    at(880, FOR_GOOD, { kind: 'partition', left: ['node-1'], right: null }),
+    at(880, PERMANENT, { kind: 'partition', left: ['node-1'], right: null }),
   ];
   return { ...servedScenario(seed, faults, { shape: 'witness' }), syncLatency: 50 };
 }
@@ -53,7 +53,7 @@ testMutations([
     apply: () =>
       patch(
         Poll,
-        'take',
+        'onResponse',
         (original) =>
           function (this: Poll, nowMs, address, result, peerHost) {
             const answer = typeof result === 'string' ? result : { ...result, isMasterConnected: false };
@@ -89,7 +89,7 @@ testMutations([
   },
   {
     name: 'the limits of an election do not follow slow disks',
-    apply: () => patch(DiskPace, 'noteWrite', () => () => undefined),
+    apply: () => patch(DiskLatency, 'recordWrite', () => () => undefined),
     plan: withProcedure('failover on slow disks'),
     rules: ['majority-serves'],
   },
@@ -98,7 +98,7 @@ testMutations([
     apply: () =>
       patch(
         Poll,
-        'awaitFirstAnswer',
+        'awaitFirstResponse',
         (original) =>
           function (this: Poll) {
             original.call(this, Infinity);
@@ -108,7 +108,7 @@ testMutations([
       withServedOperator(
         servedScenario(seed, [
           at(100, 3200, { kind: 'kill', target: 'node-3' }),
-          at(500, FOR_GOOD, { kind: 'pause', target: 'node-1' }),
+          at(500, PERMANENT, { kind: 'pause', target: 'node-1' }),
         ]),
         ['pauses'],
       ),
@@ -131,9 +131,9 @@ testMutations([
   },
   {
     name: 'a replica has no election timer',
-    apply: () => patch(ListedPolicy, 'watchMaster', () => () => null),
+    apply: () => patch(SelfElectingPolicy, 'watchMaster', () => () => null),
     plan: (seed) =>
-      servedScenario(seed, [at(500, FOR_GOOD, { kind: 'power-loss', target: 'node-1', torn: true })]),
+      servedScenario(seed, [at(500, PERMANENT, { kind: 'power-loss', target: 'node-1', torn: true })]),
     rules: ['majority-serves'],
   },
 ]);
@@ -143,13 +143,13 @@ testMutationsWith<ServedPlan>(
   [
     {
       name: 'replicas that reach their master ignore the reports of the voters',
-      apply: () => patch(FailureDetector, 'joinVoters' as never, (() => () => undefined) as never),
+      apply: () => patch(FailureDetector, 'adoptMajorityReports' as never, (() => () => undefined) as never),
       plan: masterForReplicasOnly,
       rules: ['majority-serves'],
     },
     {
       name: 'replicas hold their master to have failed, although the voters reach it again',
-      apply: () => patch(FailureDetector, 'isFailureDenied', () => () => false),
+      apply: () => patch(FailureDetector, 'isFailureRetracted', () => () => false),
       plan: masterBackForVotersOnly,
       rules: ['majority-serves'],
     },

@@ -2,10 +2,10 @@
 import type { PlannedMembers, ServedPlan } from '../../simulator/plan/plan.js';
 import type { GrayTrial } from '../../simulator/serve/gray-faults.js';
 import { DatasetClock } from '../../../src/engine/server/dataset-clock.js';
-import { UnorderedCampaign } from '../../../src/failover/durable/policies/unordered-campaign.js';
+import { AutonomousCampaign } from '../../../src/failover/durable/policies/autonomous-campaign.js';
 import { LinkProbes } from '../../../src/instance/administration/link-probes.js';
-import { Links } from '../../../src/member/decisions/links.js';
-import { Detours } from '../../../src/member/detours/detours.js';
+import { LinkHealth } from '../../../src/member/decisions/link-health.js';
+import { DetourNetwork } from '../../../src/member/detours/detours.js';
 import { CapacityProbe } from '../../../src/member/fitness/capacity-probe.js';
 import { FitnessController } from '../../../src/member/fitness/fitness-controller.js';
 import { LinkHistory } from '../../../src/member/fitness/link-history.js';
@@ -46,7 +46,7 @@ testMutations([
   },
   {
     name: 'a replica takes over although its links are as bad',
-    apply: () => patch(Links, 'isClearlyBetter', () => () => true),
+    apply: () => patch(LinkHealth, 'isClearlyBetter', () => () => true),
     plan: trial('packet loss everywhere'),
     timings: 3,
     rules: ['steady-master'],
@@ -79,7 +79,7 @@ testMutations([
   },
   {
     name: 'a proxy tries no other path',
-    apply: () => patch(Detours, 'suspect', () => () => undefined),
+    apply: () => patch(DetourNetwork, 'suspect', () => () => undefined),
     plan: trial('proxy cut off from the master'),
     rules: ['detour'],
   },
@@ -130,7 +130,7 @@ testMutations([
   },
   {
     name: 'a master that has stepped down campaigns like any other server',
-    apply: () => patch(UnorderedCampaign, 'successorAfterStepDown', () => () => undefined),
+    apply: () => patch(AutonomousCampaign, 'successorAfterStepDown', () => () => undefined),
     // With a short timeout the servers act before their members do.
     plan: trial('port blocked inbound', { downAfterMs: 2200 }),
     timings: 4,
@@ -138,7 +138,7 @@ testMutations([
   },
   {
     name: 'a member with a bad link takes its shard back',
-    apply: () => patch(Links, 'isSuspect', () => () => false),
+    apply: () => patch(LinkHealth, 'isSuspect', () => () => false),
     plan: trial('port blocked inbound', { shape: 'cluster', ...DEFAULT_TIMES }),
     rules: ['sound-master'],
   },

@@ -1,9 +1,9 @@
 /** Deliberate faults in the way that members of `vedette serve` form a group, join it and leave it. */
 import { expect, test } from 'vitest';
 import type { MembershipFacts, Voters } from '../../../src/failover/durable/membership-change.js';
-import { VOTER_POLICY } from '../../../src/failover/durable/policies/voters.js';
+import { VOTER_POLICY } from '../../../src/failover/durable/policies/voter-policy.js';
 import { WitnessTracker } from '../../../src/failover/durable/witness-tracker.js';
-import { Departure } from '../../../src/member/controllers/departure.js';
+import { DepartureController } from '../../../src/member/controllers/departure.js';
 import { GroupController } from '../../../src/member/controllers/group-controller.js';
 import type { ControllerContext } from '../../../src/member/controllers/controller.js';
 import { Peers } from '../../../src/member/peers/peers.js';
@@ -72,10 +72,10 @@ function patchVoters(change: (chosen: Voters, facts: MembershipFacts) => Voters)
 /** A member does not wait for a committed record without it. */
 function leaveWhenOthersAreReady(): Patch[] {
   return patch(
-    Departure,
+    DepartureController,
     'reconcile',
     (original) =>
-      function (this: Departure, groupView, controller) {
+      function (this: DepartureController, groupView, controller) {
         original.call(this, groupView, controller);
         if (this.isUnderWay && groupView.successors?.every(({ isReady }) => isReady) === true)
           this.successors = groupView.successors.map(({ name }) => name);
@@ -95,8 +95,8 @@ testMutations([
         (original) =>
           function (this: Announcer, groupView) {
             original.call(this, groupView);
-            const { own, list, group } = groupView;
-            if (list.names.length === 1 && own.servers[0].view?.master === this.current.master)
+            const { localMember, list, group } = groupView;
+            if (list.names.length === 1 && localMember.servers[0].view?.master === this.current.master)
               former = this.current;
             if (former !== undefined && list.names.length === 2 && group.size.acknowledgements === 0)
               this.current = { ...this.current, master: former.master };
@@ -144,8 +144,8 @@ testMutations([
     name: 'a copy gives up its vote as soon as it is started as the witness',
     apply: () =>
       patch(
-        GroupController as unknown as { prototype: { keepFormerCopy(): void } },
-        'keepFormerCopy',
+        GroupController as unknown as { prototype: { reconcileFormerDataServer(): void } },
+        'reconcileFormerDataServer',
         () => () => undefined,
       ),
     plan: (seed) => witnessChange(seed, 'three'),
@@ -199,17 +199,17 @@ testMutations([
         'reconcile',
         (original) =>
           function (this: GroupController, local) {
-            const { folder } = (this as unknown as { context: ControllerContext }).context;
+            const { memberDirectory } = (this as unknown as { context: ControllerContext }).context;
             const [first] = local.shard.servers
               .filter(({ hasData }) => !hasData)
               .map(({ name }) => name)
               .sort();
             if (
-              first === local.own.name &&
+              first === local.localServer.name &&
               local.others.every(({ view }) => view?.isLeading !== true) &&
               local.others.some(({ view }) => view !== null)
             )
-              folder.state = { ...folder.state, isFounding: true };
+              memberDirectory.state = { ...memberDirectory.state, isFounding: true };
             return original.call(this, local);
           },
       ),

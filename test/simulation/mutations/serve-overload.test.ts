@@ -1,7 +1,7 @@
 /** Deliberate faults in the way that `vedette serve` tells a busy server from a dead one. */
 import { BusyPeers } from '../../../src/replication/group/busy-peers.js';
 import { QuarantineList } from '../../../src/member/components/quarantine-list.js';
-import { DEFAULT_DOWN_AFTER_MS } from '../../../src/member/times.js';
+import { DEFAULT_DOWN_AFTER_MS } from '../../../src/member/timeouts.js';
 import { RunQueue } from '../../../src/engine/server/dispatch/run-queue.js';
 import { StallWatch } from '../../../src/engine/server/dispatch/stall-watch.js';
 import { testMutations } from './mutation.js';
@@ -19,7 +19,7 @@ testMutations([
   },
   {
     name: 'a server ignores the report that its master is busy',
-    apply: () => patch(BusyPeers, 'noteReport', () => () => undefined),
+    apply: () => patch(BusyPeers, 'recordReport', () => () => undefined),
     plan: withProcedure('slow read', DEFAULT_TIMES),
     rules: ['harmless-load'],
   },

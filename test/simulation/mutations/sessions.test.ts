@@ -2,7 +2,7 @@
 import type { Client } from '../../../src/engine/server/clients/client.js';
 import { SharedLinks } from '../../../src/engine/server/clients/shared-links.js';
 import type { Server } from '../../../src/engine/server/server.js';
-import { Recorder } from '../../../src/instance/sessions/recorder.js';
+import { SessionRecorder } from '../../../src/instance/sessions/session-recorder.js';
 import { Sessions } from '../../../src/instance/sessions/sessions.js';
 import { ProxySession } from '../../../src/proxy/sessions/proxy-session.js';
 import { MASTER, type Fault } from '../../simulator/faults/fault.js';
@@ -49,7 +49,7 @@ interface RecorderInside {
   readonly server: Server;
   readonly session: Session;
   readonly command: Command | undefined;
-  wholeMarkAtMs: number;
+  fullMarkDueAtMs: number;
 }
 
 testMutations([
@@ -94,7 +94,7 @@ testMutations([
     name: 'a mark leaves out the replies of earlier reads',
     apply: () =>
       patch(
-        Recorder,
+        SessionRecorder,
         'record' as never,
         ((original: (isWrite: boolean) => void) =>
           function (this: RecorderInside, isWrite: boolean): void {
@@ -111,15 +111,15 @@ testMutations([
     name: 'a mark follows its unit instead of being in it',
     apply: () =>
       patch(
-        Recorder,
+        SessionRecorder,
         'addMark',
         (original) =>
-          function (this: Recorder): boolean {
+          function (this: SessionRecorder): boolean {
             const inside = this as unknown as RecorderInside;
             const { server } = inside;
             server.platform.timers.after(200, () => {
               // A shared mark would wait for the next unit.
-              inside.wholeMarkAtMs = 0;
+              inside.fullMarkDueAtMs = 0;
               if (server.role === 'master' && original.call(this)) server.dispatcher.endUnit();
               server.scheduleTurnEnd();
             });

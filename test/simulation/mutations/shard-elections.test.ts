@@ -1,5 +1,5 @@
 /** Deliberate faults in shards that elect by themselves. */
-import { FOR_GOOD, MOVE_SOURCE, type Fault } from '../../simulator/faults/fault.js';
+import { PERMANENT, MOVE_SOURCE, type Fault } from '../../simulator/faults/fault.js';
 import { asDurable } from '../../simulator/scenarios/durable-scenarios.js';
 import { at, clusterScenario, MOVED_SLOT } from '../../simulator/scenarios/scenarios.js';
 import { servedScenario } from '../../simulator/scenarios/served-scenarios.js';
@@ -11,7 +11,7 @@ import { Poller } from '../../../src/failover/durable/poll.js';
 import { NO_TERM } from '../../../src/failover/durable/term.js';
 import { MemberSearch } from '../../../src/failover/durable/member-search.js';
 import { RecordedGrant } from '../../../src/cluster/slot-migration/recorded-grant.js';
-import { SlotOwnership } from '../../../src/cluster/ownership.js';
+import { SlotOwnership } from '../../../src/cluster/slot-ownership.js';
 import { applyClaims } from '../../../src/cluster/rules/slot-claims.js';
 import { NO_EPOCH } from '../../../src/failover/epoch.js';
 import { testMutations, type Mutation } from './mutation.js';
@@ -88,7 +88,7 @@ function voteTwice(): Patch[] {
           if (candidate === null) return poll;
           const own = candidate.describe(step.facts);
           const other = own.record!.members.find(({ id }) => id !== own.id && id !== own.record!.master)!;
-          poll.answers.push({ address: other, answer: { ...own, id: other.id, isMaster: false } });
+          poll.responses.push({ address: other, status: { ...own, id: other.id, isMaster: false } });
           return poll;
         },
     ),
@@ -98,11 +98,11 @@ function voteTwice(): Patch[] {
 testMutations([
   {
     name: 'a shard needs the votes of other masters',
-    apply: () => patch(CommittedSlots, 'declare', () => NOTHING),
+    apply: () => patch(CommittedSlots, 'recordElectionMode', () => NOTHING),
     plan: (seed) =>
       servedScenario(
         seed,
-        [1, 4, 5, 6].map((number) => at(500, FOR_GOOD, { kind: 'kill', target: `node-${number}` })),
+        [1, 4, 5, 6].map((number) => at(500, PERMANENT, { kind: 'kill', target: `node-${number}` })),
         { shape: 'cluster' },
       ),
     rules: ['majority-serves'],
@@ -142,7 +142,7 @@ testMutations([
   },
   {
     name: 'the only replica asks a master that has moved at its former address alone',
-    apply: () => patch(MemberSearch, 'takesHints', () => () => false),
+    apply: () => patch(MemberSearch, 'collectHints', () => () => false),
     plan: planOf([at(500, 600, { kind: 'relocation', target: 'm1', keepsDisk: true })], {
       replicas: [1, 1, 1],
       persistence: 'aof-everysec',
@@ -195,8 +195,8 @@ testMutations([
   },
   {
     name: 'a shard of --shards needs the votes of other masters',
-    apply: () => patch(CommittedSlots, 'declare', () => NOTHING),
-    plan: shardedPlanOf(2, [at(300, FOR_GOOD, { kind: 'power-loss', target: 'node-1', torn: true })]),
+    apply: () => patch(CommittedSlots, 'recordElectionMode', () => NOTHING),
+    plan: shardedPlanOf(2, [at(300, PERMANENT, { kind: 'power-loss', target: 'node-1', torn: true })]),
     rules: ['majority-serves'],
   },
   {
@@ -239,7 +239,7 @@ testMutations([
         'handleUpdate',
         (original) =>
           function (this: SlotOwnership, update) {
-            const { view } = this['parts'].context;
+            const { view } = this['dependencies'].context;
             const owner = view.find(update.owner);
             if (owner !== undefined && view.slotsInDoubt === null)
               this['dropLost'](applyClaims(view, owner, update.configEpoch, update.slots).lost);
@@ -252,7 +252,7 @@ testMutations([
   },
   {
     name: 'a target denies a slot that it has passed on',
-    apply: () => patch(CommittedSlots, 'hasTaken', () => () => false),
+    apply: () => patch(CommittedSlots, 'hasAcquired', () => () => false),
     plan: planOf([
       ...SLOW_MOVE,
       at(IN_DOUBT_MS, 2500, { kind: 'kill', target: 'm1' }),

@@ -1,5 +1,5 @@
 /** Deliberate faults in the way that members notice a silent machine. */
-import { Lease } from '../../../src/replication/group/lease.js';
+import { ReadLease } from '../../../src/replication/group/read-lease.js';
 import { MasterSilence } from '../../../src/replication/group/master-silence.js';
 import { Witness } from '../../../src/member/controllers/witness.js';
 import { MachineHeartbeat } from '../../../src/member/peers/machine-heartbeat.js';
@@ -26,7 +26,7 @@ const cutOffMaster = planWith(
 testMutations([
   {
     name: "a server ignores its member's report of a silent machine",
-    apply: () => patch(MasterSilence, 'noteReport', () => () => undefined),
+    apply: () => patch(MasterSilence, 'recordReport', () => () => undefined),
     plan: cutOffMaster,
     rules: ['short-pauses'],
   },
@@ -34,10 +34,10 @@ testMutations([
     name: 'a lease outlasts the replacement of a silent machine',
     apply: () =>
       patch(
-        Lease,
+        ReadLease,
         'ageMs',
         (original) =>
-          function (this: Lease, monotonicMs, wallMs) {
+          function (this: ReadLease, monotonicMs, wallMs) {
             return original.call(this, monotonicMs, wallMs) / 4;
           },
       ),

@@ -1,7 +1,7 @@
 /** Deliberate faults in the moves of slots, key by key and as a whole. */
 import { ReplyError } from '../../../src/client/reply.js';
 import { ServingState } from '../../../src/cluster/rules/serving-state.js';
-import { EndedImports } from '../../../src/cluster/rules/ended-imports.js';
+import { CompletedImports } from '../../../src/cluster/rules/completed-imports.js';
 import { SlotImports } from '../../../src/cluster/slot-migration/slot-imports.js';
 import { SlotStream } from '../../../src/cluster/slot-migration/slot-stream.js';
 import { WritePause } from '../../../src/cluster/slot-migration/write-pause.js';
@@ -18,7 +18,7 @@ import {
   OUTBID_MOVE,
   REPLACED_TARGET,
   SLOW_MOVE,
-  WHOLE_MOVE,
+  ATOMIC_MOVE,
 } from '../../simulator/scenarios/scenarios.js';
 import { testMutations } from './mutation.js';
 import { patch } from './patch.js';
@@ -32,7 +32,7 @@ testMutations([
         'onFailed',
         (original) =>
           function (this: KeyTransfer, failure) {
-            this.onReplies(Array.from({ length: this['sender'].unansweredCount }, () => 'OK'));
+            this.onReplies(Array.from({ length: this['sender'].pendingCount }, () => 'OK'));
             original.call(this, failure);
           },
       ),
@@ -70,14 +70,14 @@ testMutations([
   {
     name: 'the new owner of whole slots does not get the changes that clients make during the move',
     apply: () => patch(SlotStream, 'append', () => () => undefined),
-    plan: (seed) => clusterScenario(seed, WHOLE_MOVE),
+    plan: (seed) => clusterScenario(seed, ATOMIC_MOVE),
     timings: 3,
     rules: ['whole-slots'],
   },
   {
     name: 'clients write on while another node takes whole slots',
     apply: () => patch(WritePause, 'begin', () => () => undefined),
-    plan: (seed) => clusterScenario(seed, WHOLE_MOVE),
+    plan: (seed) => clusterScenario(seed, ATOMIC_MOVE),
     timings: 3,
     rules: ['whole-slots'],
   },
@@ -96,7 +96,7 @@ testMutations([
   },
   {
     name: 'the target of a slot gives it up when its source outbids it',
-    apply: () => patch(EndedImports, 'reopenOutbid', () => () => 0),
+    apply: () => patch(CompletedImports, 'reopenOutbid', () => () => 0),
     plan: (seed) => clusterScenario(seed, OUTBID_MOVE),
     timings: 3,
     rules: ['migrated-keys'],

@@ -1,9 +1,9 @@
 /** Faults in the rules that keep an empty, older or cloned dataset from standing in for the real one. */
-import { ServedDataset } from '../../../src/instance/administration/served-dataset.js';
+import { ManagedDataset } from '../../../src/instance/administration/managed-dataset.js';
 import { VolumeGenerations } from '../../../src/member/admission/volume-generations.js';
-import { Folder } from '../../../src/member/directory/folder.js';
-import { ServedDatasetFile } from '../../../src/member/directory/served-dataset-file.js';
-import { Front } from '../../../src/member/front.js';
+import { MemberDirectory } from '../../../src/member/directory/member-directory.js';
+import { SidecarDatasetFile } from '../../../src/member/directory/sidecar-dataset-file.js';
+import { SidecarProxy } from '../../../src/member/sidecar-proxy.js';
 import { ForeignFiles } from '../../../src/member/repair/foreign-files.js';
 import { foundingLabel } from '../../../src/replication/dataset/identity.js';
 import { History } from '../../../src/replication/history.js';
@@ -24,7 +24,7 @@ const UNMOUNTED = 'boot without volumes, and mount them again';
 testMutationsWith(runVolumePlan, [
   {
     name: 'an empty group serves although its backup location has data',
-    apply: () => patch(ServedDataset, 'refusal', () => () => null),
+    apply: () => patch(ManagedDataset, 'refusal', () => () => null),
     plan: planOf(UNMOUNTED, true),
     rules: ['known-dataset'],
   },
@@ -32,10 +32,10 @@ testMutationsWith(runVolumePlan, [
     name: 'a sidecar follows any group',
     apply: () =>
       patch(
-        Front,
+        SidecarProxy,
         'start',
         (original) =>
-          function (this: Front) {
+          function (this: SidecarProxy) {
             Object.assign(this['settings'], { isEphemeral: true });
             original.call(this);
           },
@@ -45,7 +45,7 @@ testMutationsWith(runVolumePlan, [
   },
   {
     name: 'a sidecar forgets its group at a restart',
-    apply: () => patch(ServedDatasetFile, 'read', () => () => null),
+    apply: () => patch(SidecarDatasetFile, 'read', () => () => null),
     plan: planOf(UNMOUNTED),
     timings: 6,
     rules: ['known-dataset'],
@@ -64,7 +64,8 @@ testMutationsWith(runVolumePlan, [
   },
   {
     name: 'a separated clone keeps the label of its original',
-    apply: () => patchGetter(Folder, 'identity', () => ({ label: foundingLabel('f'), replaces: [] })),
+    apply: () =>
+      patchGetter(MemberDirectory, 'identity', () => ({ label: foundingLabel('f'), replaces: [] })),
     plan: planOf('clone, separate and flush'),
     timings: 6,
     rules: ['true-comparison'],

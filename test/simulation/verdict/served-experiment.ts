@@ -23,16 +23,16 @@ export async function servedContradictions(name: MistakeName, at: 'master' | 're
   call(world, 'a', 'INCR', 'n');
   world.advance(1200);
   const victim = at === 'master' ? 'a' : 'c';
-  const { trouble, outsiders } = MISTAKES[name](world, victim);
+  const { expectedError, outsiders } = MISTAKES[name](world, victim);
   world.advance(SETTLING_MS);
   const found: string[] = [];
 
-  for (const host of trouble?.hosts ?? []) {
+  for (const host of expectedError?.hosts ?? []) {
     const { findings, causes, health } = await statusAt(world, outsiders.includes(host) ? host : 'b');
     const own = findings.filter(({ members }) =>
       members.some((member) => member.startsWith(`${world.machine(host).options.self ?? host}:`)),
     );
-    if (own.at(0)?.title !== trouble?.title)
+    if (own.at(0)?.title !== expectedError?.title)
       found.push(`the first finding about ${host} is "${own.at(0)?.title}"`);
     if (own.some(({ code }) => GUESSES.includes(code)))
       found.push(`a finding guesses at the cause for ${host}`);
@@ -47,7 +47,7 @@ export async function servedContradictions(name: MistakeName, at: 'master' | 're
   }
 
   const { health, findings } = await statusAt(world, 'b');
-  const isHurt = trouble?.hosts.includes(victim) === true;
+  const isHurt = expectedError?.hosts.includes(victim) === true;
   if (!isHurt && findings.some(({ code }) => code === 'member-trouble'))
     found.push('a trouble without a hurt member');
   const tookWrite = call(world, 'b', 'INCR', 'n') === 2;
@@ -72,9 +72,9 @@ export async function clientContradictions(
   const world = formed();
   call(world, 'a', 'INCR', 'n');
   world.advance(1200);
-  const { cause, isOver, findBreach } = CLIENT_MISTAKES[name](world, at === 'master' ? 'a' : 'c');
+  const { cause, isOver, findViolation } = CLIENT_MISTAKES[name](world, at === 'master' ? 'a' : 'c');
   const found = [
-    world.holdsWithin(isOver, LIMIT_MS) ? (findBreach() ?? []) : 'the mistake has no end',
+    world.holdsWithin(isOver, LIMIT_MS) ? (findViolation() ?? []) : 'the mistake has no end',
   ].flat();
   world.advance(cause === null ? SETTLING_MS : 1500);
   const { health, findings } = await statusAt(world, 'b');

@@ -19,18 +19,18 @@ export function checkAcknowledgedWrites(scene: Scene): void {
         const { identity, offset } = service.replication.history;
         const present = { replid: identity.replid, offset };
         const past = scene.histories
-          .placesOf(write)
+          .keyPositionsOf(write)
           .filter((each) => scene.histories.includes(present, each));
         if (past.length === 0) continue;
-        const place = past.reduce((a, b) => (b.offset > a.offset ? b : a));
+        const keyPosition = past.reduce((a, b) => (b.offset > a.offset ? b : a));
         // Moving a slot deletes its keys at the source. migrated-keys.ts checks that the target has imported them.
-        if (place.isRemoval) continue;
+        if (keyPosition.isRemoval) continue;
         const { flushes } = scene.histories;
         isFlushed = flushes.some(
-          (flush) => flush.offset > place.offset && scene.histories.includes(present, flush),
+          (flush) => flush.offset > keyPosition.offset && scene.histories.includes(present, flush),
         );
         if (isFlushed) continue;
-        const where = `${place.replid.slice(0, 8)}:${place.offset}`;
+        const where = `${keyPosition.replid.slice(0, 8)}:${keyPosition.offset}`;
         scene.violate(
           'acknowledged-writes',
           `${write.key} at ${where} is in the history of ${member.name}, but not in its dataset`,
@@ -47,6 +47,6 @@ export function checkAcknowledgedWrites(scene: Scene): void {
 function excuseOf({ plan, machines, mode, losses }: Scene, write: Write): Excuse | null {
   if (machines !== null) return machines.excuseOf(write);
   if ((plan.durability?.acknowledgements ?? 0) === 0) return 'asynchronous replication';
-  if (mode.isPromiseSuspended || mode.unpromised.has(write)) return 'durable mode was off';
-  return losses?.isPromiseExceeded === true ? 'more failures than tolerated' : null;
+  if (mode.areGuaranteesSuspended || mode.unguaranteed.has(write)) return 'durable mode was off';
+  return losses?.isToleranceExceeded === true ? 'more failures than tolerated' : null;
 }

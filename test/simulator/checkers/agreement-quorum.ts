@@ -5,7 +5,7 @@
 import type { Scene } from '../run/scene.js';
 
 /** A sentinel counts another sentinel's report for 5 s, and the report may take some time to arrive. */
-const MEMORY_MS = 10_000;
+const REPORT_VALIDITY_MS = 10_000;
 
 export function checkAgreementQuorum(scene: Scene): void {
   const { plan } = scene;
@@ -18,11 +18,11 @@ export function checkAgreementQuorum(scene: Scene): void {
       if (role !== 'master') return;
       const known = suspicions.get(host) ?? new Map<string, number>();
       suspicions.set(host, known);
-      known.set(member.name, event.kind === 'suspected' ? Infinity : scene.nowMs + MEMORY_MS);
+      known.set(member.name, event.kind === 'suspected' ? Infinity : scene.nowMs + REPORT_VALIDITY_MS);
     }
     if (event.kind !== 'confirmed') return;
-    const untils = [...(suspicions.get(event.master.host)?.values() ?? [])];
-    const agreeing = untils.filter((untilMs) => untilMs >= scene.nowMs).length;
+    const validUntilMs = [...(suspicions.get(event.master.host)?.values() ?? [])];
+    const agreeing = validUntilMs.filter((untilMs) => untilMs >= scene.nowMs).length;
     if (agreeing >= plan.topology.quorum) return;
     const text = `${member.name} confirms that ${scene.world.nameOf(event.master.host)} is down; ${agreeing} of ${plan.topology.quorum} needed sentinels suspect it`;
     scene.violate('agreement-quorum', text);

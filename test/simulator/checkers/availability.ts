@@ -12,7 +12,7 @@ import type { Scene } from '../run/scene.js';
 import { areAllMembersBack } from '../run/self-recovery.js';
 import type { Write } from '../workload/write-ledger.js';
 
-const LOOK_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 /** Twice the time of a sentinel's TILT mode. */
 const LIMIT_MS = 60_000;
 /** A single write can stay without a reply in a group that serves. */
@@ -25,12 +25,12 @@ export function checkAvailability(scene: Scene): void {
   /** By hash tag: the time of the last acknowledged write. */
   const servedMs = new Map<string, number>();
   let ableSinceMs = Infinity;
-  let lookedMs = 0;
+  let checkedAtMs = 0;
   scene.on('acknowledged', (write) => servedMs.set(tagOf(write), scene.nowMs));
   scene.on('turn', () => {
     const { nowMs } = scene;
-    if (nowMs - lookedMs < LOOK_MS) return;
-    lookedMs = nowMs;
+    if (nowMs - checkedAtMs < POLL_INTERVAL_MS) return;
+    checkedAtMs = nowMs;
     ableSinceMs = couldServe(scene) ? Math.min(ableSinceMs, nowMs) : Infinity;
     const fromMs = nowMs - limitMs;
     if (ableSinceMs > fromMs) return;
@@ -51,8 +51,8 @@ function limitOf({ kind, topology }: AnyPlan): number {
 
 function couldServe(scene: Scene): boolean {
   const { losses, mode, world } = scene;
-  if (!scene.isHealed || scene.areClientsStopped || !mode.hasAlwaysPromised) return false;
-  if (losses?.isPromiseExceeded !== true) return true;
+  if (!scene.isHealed || scene.areClientsStopped || !mode.wasAlwaysGuaranteed) return false;
+  if (losses?.isToleranceExceeded !== true) return true;
   const groups = new Set(
     world.members.filter((each) => acknowledgementsAt(each) > 0).map(({ name }) => groupOf(name)),
   );

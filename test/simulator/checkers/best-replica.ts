@@ -4,7 +4,7 @@
  * alive, with an INFO reply as fresh, with the same priority, not stale or foreign by the sentinel's verdict, and with a link
  * to the master that was not down for too long.
  */
-import { HAS_TAKEN_OVER } from '../../../src/failover/leadership-steps.js';
+import { ALREADY_MASTER_REASON } from '../../../src/failover/leadership-types.js';
 import type { ReplicaFacts } from '../../../src/failover/replica-ranking.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
 import type { Scene } from '../run/scene.js';
@@ -25,7 +25,7 @@ export function checkBestReplica(scene: Scene): void {
     // After a switchover the leader has no choice: the successor is already the master, and has all writes of the monitored master. A
     // greater offset elsewhere belongs to a history that the group had abandoned before.
     const [former, successor] = [event.master.host, event.peer.host].map((host) => scene.world.nameOf(host));
-    if (event.reasons === HAS_TAKEN_OVER && successions.has(`${former} ${successor}`)) return;
+    if (event.reasons === ALREADY_MASTER_REASON && successions.has(`${former} ${successor}`)) return;
     const nowMs = sentinel.nowMs();
     const candidates = [...master.replicas.values()].map((replica) => ({
       ...replica.facts(nowMs, master.settings.failoverTimeoutMs),

@@ -9,7 +9,7 @@ export function checkBlockedReads(scene: Scene): void {
   const reads: BlockedRead[] = [];
   scene.on('blocked-read', (read) => reads.push(read));
   scene.on('settled', () => {
-    const isExcused = scene.lossWindows.excuser('blocked reads');
+    const isExcused = scene.lossWindows.excusePredicate('blocked reads');
     for (const { args, awaitedId, id } of reads.filter((read) => !isExcused(read))) {
       if (!(id > OLD_ID && id <= (awaitedId ?? id)))
         return scene.violate(

@@ -9,7 +9,7 @@ import type { ShutdownOptions } from '../../../src/engine/server/shutdown.js';
 import type { Scene } from '../run/scene.js';
 import { digestOfLasting } from './dataset-digest.js';
 
-interface Order extends ShutdownOptions {
+interface ShutdownRequest extends ShutdownOptions {
   /** Whether the server has been a replica without a link since the final work began. It may have been a master at first. */
   wasSynchronising: boolean;
   /** The settings when the shutdown's final work began. A change during that work has no effect on it. */
@@ -25,26 +25,32 @@ interface Expectation {
 
 export function checkCleanShutdown(scene: Scene): void {
   /** By member: its latest shutdown. */
-  const orders = new Map<string, Order>();
+  const shutdownRequests = new Map<string, ShutdownRequest>();
   const expected = new Map<string, Expectation>();
   scene.on('composed', ({ name, dataService }) => {
     if (dataService === null) return;
     const report = (options: ShutdownOptions): void => {
       const { save, appendonly } = dataService.server.config.values;
       const wasSynchronising = dataService.replication.role?.link.isUp === false;
-      orders.set(name, { ...options, wasSynchronising, hadSavePoints: save.length > 0, hadLog: appendonly });
+      shutdownRequests.set(name, {
+        ...options,
+        wasSynchronising,
+        hadSavePoints: save.length > 0,
+        hadLog: appendonly,
+      });
     };
     dataService.server.shutdown.addParticipant({ report });
   });
   scene.on('turn', ({ name }, { replication }) => {
-    const order = orders.get(name);
-    if (order !== undefined && replication.role?.link.isUp === false) order.wasSynchronising = true;
+    const shutdownRequest = shutdownRequests.get(name);
+    if (shutdownRequest !== undefined && replication.role?.link.isUp === false)
+      shutdownRequest.wasSynchronising = true;
   });
   scene.on('ending', ({ name, dataService }, how) => {
     expected.delete(name);
-    const order = orders.get(name);
-    if (how !== 'shutdown' || dataService === null || order === undefined) return;
-    if (!keepsDataset(dataService, order)) return;
+    const shutdownRequest = shutdownRequests.get(name);
+    if (how !== 'shutdown' || dataService === null || shutdownRequest === undefined) return;
+    if (!keepsDataset(dataService, shutdownRequest)) return;
     const { keyspace, config } = dataService.server;
     expected.set(name, { digest: digestOfLasting(keyspace.databases), isLogged: config.values.appendonly });
   });
@@ -66,7 +72,7 @@ export function checkCleanShutdown(scene: Scene): void {
 
 function keepsDataset(
   { server, persistence }: DataService,
-  { force, save, wasSynchronising, hadSavePoints, hadLog }: Order,
+  { force, save, wasSynchronising, hadSavePoints, hadLog }: ShutdownRequest,
 ): boolean {
   const { config, persistenceStatus } = server;
   if (force || persistenceStatus.loading !== null || config.values.appendonly !== hadLog) return false;

@@ -41,13 +41,13 @@ function checkMaster(scene: Scene, masterName: string): void {
     }
   });
   scene.on('settled', () => {
-    const greatest = [...masters.keys()].reduce((a, b) => (a > b ? a : b), 0n);
+    const maxEpoch = [...masters.keys()].reduce((a, b) => (a > b ? a : b), 0n);
     for (const member of scene.world.members) {
       const held = member.sentinelService?.sentinel.masters.get(masterName)?.configEpoch;
-      if (held === undefined || held >= greatest) continue;
+      if (held === undefined || held >= maxEpoch) continue;
       scene.violate(
         'config-epochs',
-        `${member.name} has configuration epoch ${held}; the greatest is ${greatest}`,
+        `${member.name} has configuration epoch ${held}; the greatest is ${maxEpoch}`,
       );
     }
   });

@@ -61,11 +61,11 @@ function problemOf(world: ServedWorld, record: GroupRecord): string | null {
       [...options.members, ...(options.witnesses ?? [])].every((host) => parseMemberName(host) !== name),
     );
     const hasStandIn = without.some(({ member }) => {
-      const { name: own, list: wish } = member?.report ?? {};
+      const { name: local, list: desiredMembers } = member?.report ?? {};
       return (
-        own !== undefined &&
-        !list.names.includes(own) &&
-        wish?.names.every((each) => former.members.some((voter) => voter.name === each))
+        local !== undefined &&
+        !list.names.includes(local) &&
+        desiredMembers?.names.every((each) => former.members.some((voter) => voter.name === each))
       );
     });
     if (hasStandIn && list.names.includes(name)) continue;

@@ -25,16 +25,16 @@ export function checkDurableWrites(scene: Scene): void {
   const checked = new Set<string>();
   const hasBeenAway = watchMoves(scene);
   const check = (member: SimulatedMember, service: DataService, untilMs = Infinity): void => {
-    if (scene.mode.isPromiseSuspended) return;
+    if (scene.mode.areGuaranteesSuspended) return;
     const missing = missingAt(scene, service).filter(
       (write) =>
         write.acknowledgedMs! < untilMs &&
-        !scene.mode.unpromised.has(write) &&
+        !scene.mode.unguaranteed.has(write) &&
         (machines === null || machines.excuseOf(write) === null),
     );
     if (missing.length === 0) return;
     const kept =
-      losses?.isPromiseExceeded === true
+      losses?.isToleranceExceeded === true
         ? missing.filter((write) => isInGroupOf(member, scene, write) && !hasBeenAway(member, write))
         : missing;
     if (kept.length === 0) return;

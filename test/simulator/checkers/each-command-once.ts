@@ -5,7 +5,7 @@
  * - In a group that keeps acknowledged writes, every reply is the true one: the list at the end has each answered write in the
  *   place that its reply names, each read saw the write before it, and no outcome is unknown.
  *   Only commands that overlap an excused loss of writes are exempt (run/loss-windows.ts).
- * - The proxy disconnects only subscribers (each-message-once.ts), and writers that may have lost a write (workload/proxy-closings.ts).
+ * - The proxy disconnects only subscribers (each-message-once.ts), and writers that may have lost a write (workload/proxy-disconnects.ts).
  * - In front of servers that are not durable, no connection sees its own write undone, unless keys move between shards or an operator flushes them.
  * - A client above a shrunk limit may get the errors of that limit, but no false reply.
  *
@@ -25,16 +25,16 @@ import type { SimulatedMember } from '../world/simulated-member.js';
 export function checkEachCommandOnce(scene: Scene): void {
   if (!('proxyClients' in scene.plan)) return;
   /** By list: the commands that have a reply. The index is the command's number minus one. */
-  const answered = new Map<string, ProxiedCommand[]>();
+  const replied = new Map<string, ProxiedCommand[]>();
   /** Lists as servers had them. They are judged at the end, when all replies are known. */
   const seen: { readonly server: string; readonly key: string; readonly list: readonly number[] }[] = [];
-  const look = ({ name, dataService }: SimulatedMember): void => {
+  const recordLists = ({ name, dataService }: SimulatedMember): void => {
     if (dataService === null) return;
-    for (const key of answered.keys()) seen.push({ server: name, key, list: listAt(dataService, key) });
+    for (const key of replied.keys()) seen.push({ server: name, key, list: listAt(dataService, key) });
   };
   scene.on('proxied', (command) => {
-    const commands = answered.get(command.key) ?? [];
-    answered.set(command.key, commands);
+    const commands = replied.get(command.key) ?? [];
+    replied.set(command.key, commands);
     commands.push(command);
   });
   scene.on('undone', (problem) => {
@@ -44,16 +44,16 @@ export function checkEachCommandOnce(scene: Scene): void {
     if ((plan.durability?.acknowledgements ?? 0) === 0 && !keysMove && !isFlushed)
       scene.violate('hidden-loss', problem);
   });
-  scene.on('ending', look);
-  scene.on('fault', () => scene.world.members.forEach(look));
+  scene.on('ending', recordLists);
+  scene.on('fault', () => scene.world.members.forEach(recordLists));
   scene.on('settled', () => {
-    scene.world.members.forEach(look);
+    scene.world.members.forEach(recordLists);
     for (const { server, key, list } of seen) {
       report(scene, 'each-command-once', `${key} at ${server}`, findRepeated(list));
-      report(scene, 'program-order', `${key} at ${server}`, findOvertaken(list, answered.get(key)!));
+      report(scene, 'program-order', `${key} at ${server}`, findOvertaken(list, replied.get(key)!));
     }
-    const isExcused = scene.lossWindows.excuser('replies');
-    for (const [key, commands] of answered) {
+    const isExcused = scene.lossWindows.excusePredicate('replies');
+    for (const [key, commands] of replied) {
       report(scene, 'program-order', key, findReadOfFuture(commands));
       const master = scene.dataServers.find(
         ({ service }) =>

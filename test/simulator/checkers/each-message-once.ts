@@ -9,11 +9,11 @@
 import { finalMasters } from '../run/final-masters.js';
 import type { Excuse } from '../run/loss-windows.js';
 import type { Scene } from '../run/scene.js';
-import { EVENT_KEY, LONGEST_LIFE_MS, NEWS, type Publication } from '../workload/publishing-client.js';
+import { EVENT_KEY, MAX_TTL_MS, NEWS, type Publication } from '../workload/publishing-client.js';
 import { missingIn, type Series, type Subscription } from '../workload/subscribing-client.js';
 
 /** A master has removed an expired key after this time. */
-const EXPIRY_MS = LONGEST_LIFE_MS + 1000;
+const EXPIRY_MS = MAX_TTL_MS + 1000;
 
 export function checkEachMessageOnce(scene: Scene): void {
   const { plan } = scene;
@@ -54,10 +54,10 @@ function judgeOf({ plan, lossWindows }: Scene): (publication: Publication) => Ex
   const needed = plan.durability?.acknowledgements ?? 0;
   const hasPlainShard = plan.kind === 'cluster' && plan.topology.replicas.some((count) => count < needed);
   const excuseOf = lossWindows.judge();
-  return ({ topic, sentMs, answeredMs }) => {
+  return ({ topic, sentMs, repliedAtMs }) => {
     // PUBLISH may go to any shard. The other topics have their slots in durable ones.
     if (hasPlainShard && topic === NEWS) return 'asynchronous replication';
-    return excuseOf({ sentMs, answeredMs: answeredMs + (topic.endsWith(EVENT_KEY) ? EXPIRY_MS : 0) });
+    return excuseOf({ sentMs, repliedAtMs: repliedAtMs + (topic.endsWith(EVENT_KEY) ? EXPIRY_MS : 0) });
   };
 }
 

@@ -26,7 +26,7 @@ export function checkFormerMaster(scene: Scene): void {
       return;
     }
     const isFirst = judgedRoles.get(master) !== master.reportedRoleSinceMs;
-    const isHeard = master.link.isUp && sentinel.nowMs() - master.link.suspicion.lastSignMs < FRESH_MS;
+    const isHeard = master.link.isUp && sentinel.nowMs() - master.link.suspicion.lastReplyMs < FRESH_MS;
     judgedRoles.set(master, master.reportedRoleSinceMs);
     mustReinstate.delete(master);
     if (isFirst && isHeard && !event.forced && isStrandedAndAhead(scene, master)) mustReinstate.add(master);

@@ -10,7 +10,7 @@
  * - The server had saved the write, and has deleted that file for a newer one of the same kind.
  *
  * A write may also be missing if any server has deleted it for an operator's FLUSHALL or slot move, because a server that was away
- * then drops it with good reason. migrated-keys.ts and whole-slots.ts judge the moves.
+ * then drops it with good reason. migrated-keys.ts and atomic-slot-moves.ts judge the moves.
  */
 import { keySlot } from '../../../src/base/resp/key-slot.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
@@ -37,7 +37,7 @@ interface SavedFile {
   readonly server: SimulatedMember;
   readonly name: string;
   /** The saved files that the server had at that time. */
-  readonly beside: readonly string[];
+  readonly otherSavedFiles: readonly string[];
 }
 
 export function checkKeptWrites(scene: Scene): void {
@@ -69,8 +69,9 @@ export function checkKeptWrites(scene: Scene): void {
 
 function excuseOf(removal: Removal | undefined): string | null {
   if (removal?.savedIn === undefined) return removal?.excuse ?? null;
-  const { server, name, beside } = removal.savedIn;
-  const isSuccessor = (other: string): boolean => !beside.includes(other) && kindOf(other) === kindOf(name);
+  const { server, name, otherSavedFiles } = removal.savedIn;
+  const isSuccessor = (other: string): boolean =>
+    !otherSavedFiles.includes(other) && kindOf(other) === kindOf(name);
   return savedFilesOf(server).some(isSuccessor) ? 'retention limit' : null;
 }
 
@@ -88,13 +89,13 @@ class Removals {
     scene.on('composed', (member) => {
       if (member.dataService !== null) this.watch(member, member.dataService);
     });
-    scene.on('ending', (member) => this.noteEnd(member));
+    scene.on('ending', (member) => this.recordExit(member));
     scene.on('files-lost', (name, which) => {
-      if (which === 'all') this.noteLostDisk(scene.world.member(name));
+      if (which === 'all') this.recordDiskLoss(scene.world.member(name));
     });
     scene.on('turn', ({ name }, { server: { persistenceStatus } }) => {
       if (persistenceStatus.loading !== null) return;
-      if (persistenceStatus.isDatasetLost) this.noteInterruptedLoad(name);
+      if (persistenceStatus.isDatasetLost) this.recordInterruptedLoad(name);
       this.loads.delete(name);
     });
   }
@@ -107,17 +108,21 @@ class Removals {
     hooks.tableReplaced = (database, before) => {
       const wasThere = ({ key }: Write): boolean => database.named(key, before).exists;
       if (database.index === 0 && before.size > 0)
-        this.noteDropped(member, service, this.scene.writes.all.filter(wasThere));
+        this.recordDroppedDataset(member, service, this.scene.writes.all.filter(wasThere));
       tableReplaced(database, before);
     };
     hooks.beforeRemoval = (entry) => {
       const write = this.scene.writes.of(entry.key);
-      if (write !== null) this.noteDeleted(member, write);
+      if (write !== null) this.recordDeletedKey(member, write);
       beforeRemoval?.(entry);
     };
   }
 
-  private noteDropped(member: SimulatedMember, service: DataService, writes: readonly Write[]): void {
+  private recordDroppedDataset(
+    member: SimulatedMember,
+    service: DataService,
+    writes: readonly Write[],
+  ): void {
     const { scene } = this;
     const { server, replication, cluster } = service;
     const isFlush = (fault: Fault): boolean => fault.kind === 'command' && fault.args[0] === 'FLUSHALL';
@@ -140,18 +145,18 @@ class Removals {
     const mustRefuse = (write: Write): boolean =>
       isCandidate && hasRestarted(masterName, write) && !hasRestarted(member.name, write);
     const saved = savedWrites(scene, member);
-    const beside = savedFilesOf(member);
+    const otherSavedFiles = savedFilesOf(member);
     for (const write of writes) {
       const name = saved.get(write);
       if (name !== undefined) {
-        const savedIn = { server: member, name, beside };
+        const savedIn = { server: member, name, otherSavedFiles: otherSavedFiles };
         this.latest.set(write, { text: `${text}, and ${name} has vanished`, excuse: null, savedIn });
       } else this.latest.set(write, mayDropTail && !mustRefuse(write) ? tail : unsaved);
     }
     this.loads.set(member.name, unsaved);
   }
 
-  private noteDeleted({ name }: SimulatedMember, write: Write): void {
+  private recordDeletedKey({ name }: SimulatedMember, write: Write): void {
     const slot = keySlot(write.key);
     const isMoved = this.scene.plan.faults.some((fault) =>
       fault.kind === 'whole-slot-move'
@@ -162,9 +167,9 @@ class Removals {
     else this.latest.set(write, { text: `${name} deleted them ${this.now}`, excuse: null });
   }
 
-  private noteEnd({ name, dataService }: SimulatedMember): void {
+  private recordExit({ name, dataService }: SimulatedMember): void {
     if (dataService === null) return;
-    this.noteInterruptedLoad(name);
+    this.recordInterruptedLoad(name);
     const [database] = dataService.server.keyspace.databases;
     const held = this.heldAtEnd.get(name) ?? new Set<Write>();
     this.heldAtEnd.set(name, held);
@@ -176,7 +181,7 @@ class Removals {
     }
   }
 
-  private noteLostDisk(member: SimulatedMember): void {
+  private recordDiskLoss(member: SimulatedMember): void {
     const removal = { text: `${member.name} lost its disk ${this.now}`, excuse: 'saved on a lost disk' };
     for (const write of savedWrites(this.scene, member).keys()) this.latest.set(write, removal);
     // The newer files that explain a deleted one go with the disk.
@@ -184,7 +189,7 @@ class Removals {
       if (earlier.savedIn?.server === member && excuseOf(earlier) !== null) this.latest.set(write, removal);
   }
 
-  private noteInterruptedLoad(name: string): void {
+  private recordInterruptedLoad(name: string): void {
     const removal = this.loads.get(name);
     if (removal !== undefined) removal.excuse ??= 'interrupted load';
     this.loads.delete(name);

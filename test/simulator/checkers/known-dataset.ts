@@ -10,7 +10,7 @@
 import { ClientConnection } from '../../../src/client/connection.js';
 import { infoFields } from '../../../src/client/info.js';
 import type { Reply } from '../../../src/client/reply.js';
-import { compareDatasets } from '../../../src/replication/dataset/comparison.js';
+import { compareDatasets } from '../../../src/replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../../src/replication/dataset/identity.js';
 import { identityInInfo } from '../../../src/replication/dataset/info-fields.js';
 import { PASSWORD, type ServedWorld } from '../serve/served-world.js';
@@ -22,7 +22,7 @@ const RECOVERY_LIMIT_MS = 30_000;
 export class KnownDataset {
   violation: { readonly rule: string; readonly text: string } | null = null;
   /** The acknowledged writes that must not be missing. */
-  private owed: string[] = [];
+  private requiredWrites: string[] = [];
   private readonly states: { readonly identity: DatasetIdentity; readonly writes: readonly string[] }[] = [];
   private callCount = 0;
 
@@ -32,12 +32,12 @@ export class KnownDataset {
   probe(host: string): boolean {
     const found = this.call(host, 'LRANGE', KEY, '0', '-1');
     if (!Array.isArray(found)) return false;
-    const missing = this.owed.filter((write) => !found.includes(write));
+    const missing = this.requiredWrites.filter((write) => !found.includes(write));
     if (missing.length > 0)
       this.violate('known-dataset', `${host} serves data without the writes ${missing.join()}`);
     const write = String(this.callCount);
     if (typeof this.call(host, 'RPUSH', KEY, write) !== 'number') return false;
-    this.owed.push(write);
+    this.requiredWrites.push(write);
     return true;
   }
 
@@ -70,13 +70,13 @@ export class KnownDataset {
   }
 
   checkUnloadedFile(host: string, path: string, text: string): void {
-    const isServing = this.world.parts.members.some((part) => part.host.name === host && part.isRunning);
+    const isServing = this.world.components.members.some((part) => part.host.name === host && part.isRunning);
     if (isServing || this.world.virtualWorld.host(host).disk.text(path) !== text)
       this.violate('kept-file', `${host} has ignored or changed ${path}`);
   }
 
   excuseAll(): void {
-    this.owed = [];
+    this.requiredWrites = [];
   }
 
   /** Null if no reply comes in time. @param address a host, with a port unless it is that for clients */
@@ -90,9 +90,9 @@ export class KnownDataset {
     });
     let outcome: Reply | undefined;
     connection.ask(args, (error, reply) => (outcome = error === null ? reply : null));
-    const isAnswered = this.world.holdsWithin(() => outcome !== undefined, REPLY_LIMIT_MS);
+    const hasReply = this.world.holdsWithin(() => outcome !== undefined, REPLY_LIMIT_MS);
     process.exit(0);
-    return isAnswered ? (outcome ?? null) : null;
+    return hasReply ? (outcome ?? null) : null;
   }
 
   private violate(rule: string, text: string): void {

@@ -56,7 +56,7 @@ export function checkLastCopy(scene: Scene): void {
     const first = `first ${lost[0].key}, acknowledged at ${(lost[0].acknowledgedMs! / 1000).toFixed(3)} s`;
     scene.violate('last-copy', `no disk has ${lost.length} acknowledged writes, ${first}${group.describe()}`);
   };
-  group.onLook.push(() => scene.nowMs - checkedMs >= INTERVAL_MS && check());
+  group.onPoll.push(() => scene.nowMs - checkedMs >= INTERVAL_MS && check());
   scene.on('settled', check);
 
   let shardCounts = new Map<Write, number>();

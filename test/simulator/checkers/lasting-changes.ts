@@ -6,7 +6,7 @@
  */
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import type { Scene } from '../run/scene.js';
-import type { ChangedSubject, SentChange } from '../workload/administering-client.js';
+import type { ChangedSubject, SentChange } from '../workload/admin-client.js';
 import type { Write } from '../workload/write-ledger.js';
 
 const RULE = 'lasting-changes';
@@ -23,15 +23,15 @@ export function checkLastingChanges(scene: Scene): void {
   if (scene.plan.kind !== 'serve' || scene.plan.changeEveryMs === undefined) return;
   const histories = new Map<string, History>();
   const masterSinceMs = new WeakMap<DataService, number>();
-  const findBreach = (service: DataService, sinceMs: number): string | null => {
+  const findViolation = (service: DataService, sinceMs: number): string | null => {
     for (const history of histories.values()) {
-      const breach = breachOf(history, service, sinceMs);
+      const breach = violationOf(history, service, sinceMs);
       if (breach !== null) return breach;
     }
     return null;
   };
   /** A proxy does not say which server has answered, and a replica may have been promoted since it got the write. */
-  const mayHaveTaken = (service: DataService, { key, sentMs }: Write): boolean =>
+  const mayHaveAccepted = (service: DataService, { key, sentMs }: Write): boolean =>
     service.replication.group.isLeading &&
     (masterSinceMs.get(service) ?? Infinity) <= sentMs &&
     service.server.keyspace.databases[0].exists(key);
@@ -47,8 +47,8 @@ export function checkLastingChanges(scene: Scene): void {
     else if (!masterSinceMs.has(service)) masterSinceMs.set(service, scene.nowMs);
   });
   scene.on('acknowledged', (write) => {
-    const masters = scene.dataServers.filter(({ service }) => mayHaveTaken(service, write));
-    const breaches = masters.map(({ service }) => findBreach(service, write.sentMs));
+    const masters = scene.dataServers.filter(({ service }) => mayHaveAccepted(service, write));
+    const breaches = masters.map(({ service }) => findViolation(service, write.sentMs));
     if (masters.length > 0 && !breaches.includes(null))
       scene.violate(RULE, `the master ${masters[0].member.name} has taken ${write.key}, but ${breaches[0]}`);
   });
@@ -56,20 +56,20 @@ export function checkLastingChanges(scene: Scene): void {
     if (what !== 'accept-loss') return;
     const service = scene.served?.world.serverOf(host) ?? null;
     for (const history of histories.values()) {
-      if (service === null || breachOf(history, service, scene.nowMs) !== null)
+      if (service === null || violationOf(history, service, scene.nowMs) !== null)
         history.givenUpCount = history.changes.length;
     }
   });
   scene.on('settled', () => {
     for (const { member, service } of scene.dataServers) {
-      const breach = findBreach(service, scene.nowMs);
+      const breach = findViolation(service, scene.nowMs);
       if (breach !== null) scene.violate(RULE, `at ${member.name} in the end ${breach}`);
     }
   });
 }
 
 /** @param sinceMs the changes that were acknowledged until this time must hold */
-function breachOf(
+function violationOf(
   { subject, changes, givenUpCount }: History,
   service: DataService,
   sinceMs: number,
@@ -80,7 +80,7 @@ function breachOf(
   if (value !== null && possible.some(({ outcome }) => outcome === 'refused'))
     return `${text}, which was refused`;
   const last = changes.findLastIndex(
-    ({ outcome, answeredMs }) => outcome === 'acknowledged' && answeredMs <= sinceMs,
+    ({ outcome, repliedAtMs }) => outcome === 'acknowledged' && repliedAtMs <= sinceMs,
   );
   if (last < givenUpCount) return null;
   const mayHold = (change: SentChange): boolean => {
@@ -90,8 +90,8 @@ function breachOf(
     );
   };
   if (possible.some(mayHold)) return null;
-  const { value: wanted, answeredMs } = changes[last];
-  return `${text}, although ${wanted ?? 'its deletion'} was acknowledged at ${Math.round(answeredMs)} ms`;
+  const { value: wanted, repliedAtMs } = changes[last];
+  return `${text}, although ${wanted ?? 'its deletion'} was acknowledged at ${Math.round(repliedAtMs)} ms`;
 }
 
 function valueAt({ server }: DataService, subject: ChangedSubject): number | null {

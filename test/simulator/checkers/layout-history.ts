@@ -14,7 +14,7 @@ export function checkLayoutHistory(scene: Scene): void {
   const { machines } = scene;
   if (machines === null) return;
   const history = new LayoutHistory(machines.world);
-  machines.onLook.push(() => {
+  machines.onPoll.push(() => {
     const violation = machines.isBeyondGuarantees ? null : history.findViolation();
     if (violation !== null) scene.violate(violation.rule, violation.report);
   });
@@ -30,12 +30,12 @@ export class LayoutHistory {
   /** Reads the layouts that the members have now. */
   findViolation(): { readonly rule: string; readonly report: string } | null {
     for (const [host, { member }] of this.world.machines) {
-      const folder = member?.['folder'];
-      const stored = folder?.state.group?.layout ?? null;
-      if (folder === undefined || stored === null || this.seen.has(stored)) continue;
+      const memberDirectory = member?.['memberDirectory'];
+      const stored = memberDirectory?.state.group?.layout ?? null;
+      if (memberDirectory === undefined || stored === null || this.seen.has(stored)) continue;
       this.seen.add(stored);
       const layout = JSON.parse(JSON.stringify(stored)) as Layout;
-      const keyOf = (version: number): string => `${folder.identity.label.id} ${version}`;
+      const keyOf = (version: number): string => `${memberDirectory.identity.label.id} ${version}`;
       const known = this.layouts.get(keyOf(layout.version));
       if (known !== undefined) {
         if (isDeepStrictEqual(known, layout)) continue;

@@ -21,8 +21,8 @@ const JUDGES: Readonly<Record<KeyKind, (operations: readonly Operation[]) => str
 export function checkLinearizable(scene: Scene): void {
   scene.on('settled', () => {
     // Nothing is promised for data that no server has any more.
-    if (scene.plan.durability === undefined || scene.losses?.isPromiseExceeded === true) return;
-    if (scene.mode.isPromiseSuspended || scene.machines?.isBeyondGuarantees === true) return;
+    if (scene.plan.durability === undefined || scene.losses?.isToleranceExceeded === true) return;
+    if (scene.mode.areGuaranteesSuspended || scene.machines?.isBeyondGuarantees === true) return;
     const open = [...scene.operations.keys].map((log) => ({
       ...log,
       operations: [...log.operations, finalRead(scene, log)],

@@ -9,7 +9,7 @@ export function checkMajorityServes(scene: Scene): void {
   // With `--shards` serve/shards/slot-probes.ts checks this rule for each slot.
   if (served === null) return;
   let isBroken = false;
-  served.onLook.push(() => {
+  served.onPoll.push(() => {
     // After the faults the clients write rarely, and `liveness` takes over.
     if (scene.isHealed || isBroken) return;
     const sinceMs = Math.max(served.changedMs, scene.latestWrite?.acknowledgedMs ?? 0);

@@ -10,7 +10,7 @@
 import type { Scene } from '../run/scene.js';
 
 /** A server has stored a key that another server sent with MIGRATE. */
-interface Taking {
+interface KeyImport {
   /** Number in the order of events, from 1. */
   readonly number: number;
   readonly server: string;
@@ -19,7 +19,7 @@ interface Taking {
 }
 
 export function checkMigratedKeys(scene: Scene): void {
-  // Members with `--shards` move slots only atomically, which whole-slots.ts checks.
+  // Members with `--shards` move slots only atomically, which atomic-slot-moves.ts checks.
   if (scene.plan.kind !== 'cluster') return;
   let lastNumber = 0;
   /** By key: the server to which it was moved last. */
@@ -31,7 +31,7 @@ export function checkMigratedKeys(scene: Scene): void {
         server.role === 'master' &&
         server.keyspace.databases[0].get(key) !== undefined,
     );
-  const takings = new Map<string, Taking[]>();
+  const keyImports = new Map<string, KeyImport[]>();
   /** By server: the number of the last key import before its current process started or became a master. */
   const former = new Map<string, number>();
   scene.on('composed', ({ name }) => former.set(name, lastNumber));
@@ -45,22 +45,22 @@ export function checkMigratedKeys(scene: Scene): void {
         `${name} takes ${key} again, although it was moved there before and no other master has it`,
       );
     }
-    const ofKey = takings.get(key) ?? [];
-    takings.set(key, ofKey);
+    const ofKey = keyImports.get(key) ?? [];
+    keyImports.set(key, ofKey);
     ofKey.push({ number: ++lastNumber, server: name, digest });
   });
   scene.on('key-moved', ({ name }, key, digest) => {
-    const ofKey = takings.get(key) ?? [];
+    const ofKey = keyImports.get(key) ?? [];
     const arrival = ofKey.findLast(({ server }) => server === name)?.number ?? 0;
     const since = Math.max(arrival, former.get(name) ?? 0);
-    const taken = ofKey.filter(({ server, number }) => server !== name && number > since);
-    const taker = taken.findLast((taking) => taking.digest === digest)?.server;
-    if (taker !== undefined) {
-      movedTo.set(key, taker);
+    const imported = ofKey.filter(({ server, number }) => server !== name && number > since);
+    const receiver = imported.findLast((keyImport) => keyImport.digest === digest)?.server;
+    if (receiver !== undefined) {
+      movedTo.set(key, receiver);
       return;
     }
-    const takers = taken.map(({ server }) => server).join(', ');
-    const problem = takers === '' ? 'no other server had taken it' : `${takers} took another value`;
+    const receivers = imported.map(({ server }) => server).join(', ');
+    const problem = receivers === '' ? 'no other server had taken it' : `${receivers} took another value`;
     scene.violate('migrated-keys', `${name} deletes ${key} as moved, but ${problem}`);
   });
 }

@@ -14,8 +14,8 @@ export function checkMovedKeys(scene: Scene): void {
   const hasShards = isSharded(scene.plan);
   if (scene.plan.kind !== 'cluster' && !hasShards) return;
   const check = (key: ProbedKey, value: string | null, server: string): void => {
-    const keepsWrites = hasShards ? scene.lossWindows.isEmpty : scene.losses?.isPromiseExceeded === false;
-    if (!keepsWrites || !scene.mode.hasAlwaysPromised) return;
+    const keepsWrites = hasShards ? scene.lossWindows.isEmpty : scene.losses?.isToleranceExceeded === false;
+    if (!keepsWrites || !scene.mode.wasAlwaysGuaranteed) return;
     if (value === key.acknowledged || key.unknown.has(value)) return;
     scene.violate('moved-keys', `${server} ${describe(key, value)}`);
   };

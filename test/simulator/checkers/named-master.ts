@@ -17,7 +17,7 @@ export function checkNamedMaster(scene: Scene): void {
       world.isRunning(host) && member !== null ? [member.report] : [],
     );
   const shown = new Map<string, Announcement & { readonly runId: string }>();
-  served.onLook.push(() => {
+  served.onPoll.push(() => {
     for (const { name, id, runId, isReady, sentinel } of reports()) {
       const before = shown.get(`${name} ${id}`);
       if (sentinel === null || (before?.runId !== runId && !isReady)) continue;

@@ -22,7 +22,7 @@ export function checkOneServingShard(scene: Scene): void {
   const shards = new Map<string, Service>();
   scene.on('turn', ({ name }, { cluster, replication }) => {
     const { group, acknowledged, history } = replication;
-    if (cluster?.view.electsInShard !== true || !group.isLeading) return;
+    if (cluster?.view.usesShardElections !== true || !group.isLeading) return;
     if (!keepsShardGuarantees(scene)) return;
     const term = group.record?.term.number ?? 0;
     // A new shard may have the number of a removed one.

@@ -18,8 +18,8 @@ export function checkRecoveryFromLog(scene: Scene): void {
     if (dataService === null || dataService.server.persistenceStatus.loading !== null) return;
     expected.delete(name);
     if (how === 'kill' && isLogged(dataService)) {
-      const { keyspace, logPosition } = dataService.server;
-      const isSynced = dataService.persistence.aof.hasSynced(logPosition);
+      const { keyspace, aofPosition } = dataService.server;
+      const isSynced = dataService.persistence.aof.hasSynced(aofPosition);
       expected.set(name, { digest: digestOfLasting(keyspace.databases), isSynced });
     }
   });

@@ -26,7 +26,7 @@ interface SaveRecord {
 
 export function checkRecoveryFromSnapshot(scene: Scene): void {
   /** Digests of the datasets at the moments when snapshots began. */
-  const moments = new Set<string>();
+  const snapshotDigests = new Set<string>();
   const records = new Map<string, SaveRecord>();
   const loaded = new Map<string, string>();
   const isLogSwitched = scene.plan.faults.some((fault) =>
@@ -46,12 +46,12 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     const record: SaveRecord = known ?? { lastSaveAtMs: 0, former: null, saved: null, replaced: new Set() };
     records.set(member.name, record);
     record.lastSaveAtMs = status.lastSaveAtMs;
-    saving.idleListeners.push(() => noteSave(member, service));
+    saving.idleListeners.push(() => recordSave(member, service));
     // A blocking save notifies no listener, so the method is wrapped.
     const save = saving.save.bind(saving);
     saving.save = (position) => {
       const error = save(position);
-      noteSave(member, service);
+      recordSave(member, service);
       return error;
     };
     // The end of a full resynchronization notifies no listener, so the method is wrapped.
@@ -78,7 +78,7 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
   scene.on('snapshot', (member, service) => {
     const record = records.get(member.name);
     if (record === undefined) return;
-    moments.add(digestOfLasting(service.server.keyspace.databases));
+    snapshotDigests.add(digestOfLasting(service.server.keyspace.databases));
     record.former = member.fileText(service.persistence.saving.path);
   });
 
@@ -87,13 +87,13 @@ export function checkRecoveryFromSnapshot(scene: Scene): void {
     if (
       service === null ||
       !loaded.delete(member.name) ||
-      moments.has(digestOfLasting(service.server.keyspace.databases))
+      snapshotDigests.has(digestOfLasting(service.server.keyspace.databases))
     )
       return;
     scene.violate('recovery', `${member.name} restored a dataset that no server had when a snapshot began`);
   });
 
-  function noteSave(member: SimulatedMember, { server, persistence }: DataService): void {
+  function recordSave(member: SimulatedMember, { server, persistence }: DataService): void {
     const record = records.get(member.name);
     const { lastSaveAtMs } = server.persistenceStatus;
     if (record === undefined || lastSaveAtMs === record.lastSaveAtMs) return;

@@ -14,10 +14,10 @@ export function checkRecovery(scene: Scene): void {
     if (how === 'power-loss' && expected.get(member.name)?.isSynced === false) expected.delete(member.name);
     // A process that ended before it had loaded its data has changed no file.
     if (service === null || service.server.persistenceStatus.loading !== null) return;
-    const isSynced = logPromises(service, 'power-loss') && !isSwitching(member.name);
+    const isSynced = isAofDurable(service, 'power-loss') && !isSwitching(member.name);
     const isEarly = how === 'power-loss' && isSwitching(member.name);
-    const isPromised = service.replication.role === null && logPromises(service, how) && !isEarly;
-    const writes = isPromised ? acknowledgedBy(scene, member.name, service) : [];
+    const isGuaranteed = service.replication.role === null && isAofDurable(service, how) && !isEarly;
+    const writes = isGuaranteed ? acknowledgedBy(scene, member.name, service) : [];
     expected.set(member.name, { writes, isSynced });
   });
   scene.on('files-lost', (name) => expected.delete(name));
@@ -54,7 +54,7 @@ function watchSwitches(scene: Scene): (server: string) => boolean {
 }
 
 /** Whether the AOF was complete when the process ended, and survives this kind of termination. */
-function logPromises({ persistence, server }: DataService, how: Ending): boolean {
+function isAofDurable({ persistence, server }: DataService, how: Ending): boolean {
   const { aof } = persistence;
   if (how === 'replacement' || !aof.hasSynced(0) || !server.persistenceStatus.aofLastWriteOk) return false;
   if (server.config.values.appendfsync === 'always') return true;

@@ -22,7 +22,7 @@ export function checkReturnedData(scene: Scene): void {
         replication.history.identity.replid === history.identity.replid &&
         replication.history.offset === history.offset,
     );
-    if (master === undefined || !isAtRest(master.service) || !isAtRest(service)) return;
+    if (master === undefined || !isIdle(master.service) || !isIdle(service)) return;
     returning.delete(name);
     const difference = differenceOf(service, master.service, mayLack);
     if (difference !== null)
@@ -63,6 +63,6 @@ function watchEndedSessions(scene: Scene): ReadonlySet<string> {
   return ended;
 }
 
-function isAtRest({ server }: DataService): boolean {
+function isIdle({ server }: DataService): boolean {
   return server.propagation.isEmpty && !server.suspension.isActive && server.deferredWork === null;
 }

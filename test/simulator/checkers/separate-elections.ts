@@ -9,8 +9,8 @@ export function checkSeparateElections(scene: Scene): void {
     if (sentinelService === null) return;
     const { downQueries, ledger, failovers } = sentinelService.sentinel;
     // A refusal has no event, so the method is wrapped.
-    const answer = downQueries.answer.bind(downQueries);
-    downQueries.answer = (master, epoch, candidate, reply) => {
+    const answer = downQueries.respond.bind(downQueries);
+    downQueries.respond = (master, epoch, candidate, reply) => {
       const isOwed =
         candidate !== null &&
         master.peers.get(candidate)?.protocol === 'extended' &&

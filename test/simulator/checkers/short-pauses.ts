@@ -6,7 +6,7 @@
  * Members that monitor machines have a shorter limit while the only fault so far is that the master's machine is unresponsive.
  */
 import type { Duration } from '../../../src/base/platform/virtual/index.js';
-import { LEAST_SILENCE_MS } from '../../../src/member/times.js';
+import { MIN_SILENCE_MS } from '../../../src/member/timeouts.js';
 import { MASTER, type Fault } from '../faults/fault.js';
 import { isSharded } from '../plan/plan.js';
 import type { Scene } from '../run/scene.js';
@@ -39,11 +39,11 @@ export function checkShortPauses(scene: Scene): void {
     (isSharded(plan) ? syncingSinceMs === null : !hasServer) &&
     (state !== 'empty' || shape === 'two');
   let loadedMs = 0;
-  served.onLook.push(() => {
+  served.onPoll.push(() => {
     if (scene.isHealed || scene.violations.length > 0) return;
     if (served.machines.some(isLoading)) loadedMs = scene.nowMs;
     const waitMs =
-      served.changedMs <= silencedMs ? LEAST_SILENCE_MS + SILENCE_MARGIN_MS : timeoutMs + MARGIN_MS;
+      served.changedMs <= silencedMs ? MIN_SILENCE_MS + SILENCE_MARGIN_MS : timeoutMs + MARGIN_MS;
     const limitMs = Math.round(waitMs + workMs);
     const late = served.localClients.filter(
       ({ servedMs }) => scene.nowMs - Math.max(served.changedMs, loadedMs, servedMs) > limitMs,

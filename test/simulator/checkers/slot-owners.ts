@@ -22,7 +22,7 @@ interface Claim {
   readonly witnesses: Set<string>;
 }
 
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 export function checkSlotOwners(scene: Scene): void {
   const { plan, world } = scene;
@@ -79,9 +79,9 @@ export function checkSlotOwners(scene: Scene): void {
   };
   const again = (): void => {
     look();
-    world.virtualWorld.scheduleAt(world.nowMs + LOOK_MS, null, again);
+    world.virtualWorld.scheduleAt(world.nowMs + POLL_INTERVAL_MS, null, again);
   };
-  world.virtualWorld.scheduleAt(world.nowMs + LOOK_MS, null, again);
+  world.virtualWorld.scheduleAt(world.nowMs + POLL_INTERVAL_MS, null, again);
 }
 
 /** The slots that nodes have imported from each other. */

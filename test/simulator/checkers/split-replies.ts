@@ -11,7 +11,7 @@ export function checkSplitReplies(scene: Scene): void {
   const commands: SplitCommand[] = [];
   scene.on('split', (command) => commands.push(command));
   scene.on('settled', () => {
-    const isExcused = scene.lossWindows.excuser('replies');
+    const isExcused = scene.lossWindows.excusePredicate('replies');
     const failures =
       keptBySessionBytes(scene.plan) > 0 ? [] : commands.filter(({ reply }) => reply instanceof ReplyError);
     const unknownKeys = new Set<string>();
@@ -21,7 +21,7 @@ export function checkSplitReplies(scene: Scene): void {
       const isInDoubt =
         isExcused(command) ||
         failures.some(
-          ({ sentMs, answeredMs }) => sentMs <= command.answeredMs && answeredMs >= command.sentMs,
+          ({ sentMs, repliedAtMs }) => sentMs <= command.repliedAtMs && repliedAtMs >= command.sentMs,
         );
       const got = JSON.stringify(reply instanceof ReplyError ? reply.message : reply);
       const due = JSON.stringify(expected);

@@ -4,7 +4,7 @@
  *
  * The exception is a successor that has restarted without writes of the former master, whose copy may then be the last one.
  */
-import { HAS_TAKEN_OVER } from '../../../src/failover/leadership-steps.js';
+import { ALREADY_MASTER_REASON } from '../../../src/failover/leadership-types.js';
 import type { Scene } from '../run/scene.js';
 import type { Write } from '../workload/write-ledger.js';
 import { MASTER_NAME } from '../world/simulated-sentinels.js';
@@ -41,7 +41,7 @@ export function checkStalePromotion(scene: Scene): void {
     const [successor, chosen] = [event.master, event.peer].map(({ host }) => world.nameOf(host));
     const sinceMs = replacedMs.get(name)?.get(chosen);
     const reportMs = sentinel.masters.get(MASTER_NAME)?.infoAsOfMs ?? null;
-    if (sinceMs === undefined || reportMs === null || event.reasons === HAS_TAKEN_OVER) return;
+    if (sinceMs === undefined || reportMs === null || event.reasons === ALREADY_MASTER_REASON) return;
     const database = world.member(chosen).dataService?.server.keyspace.databases[0];
     if (database === undefined || (linkedMs.get(chosen) ?? 0) > sinceMs) return;
     if (lackedAtStart.get(successor)?.some(({ key }) => database.exists(key)) === true) return;

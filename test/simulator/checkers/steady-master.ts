@@ -22,7 +22,10 @@ export function checkSteadyMaster(scene: Scene): void {
     const masters = successions.get(id) ?? [];
     if (masters.at(-1) === name || group.promised.number < (latestTerms.get(id) ?? 0)) return;
     latestTerms.set(id, group.promised.number);
-    if (group.wasOrdered && masters.filter((each) => each === name).length > (cluster === null ? 0 : 1))
+    if (
+      group.wasPromotedOnRequest &&
+      masters.filter((each) => each === name).length > (cluster === null ? 0 : 1)
+    )
       scene.violate('steady-master', `the role has gone from ${masters.join(' to ')} and back to ${name}`);
     successions.set(id, [...masters, name]);
   });

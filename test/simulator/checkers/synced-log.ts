@@ -36,7 +36,7 @@ export function checkSyncedLog(scene: Scene): void {
   });
   scene.on('fault-begins', ({ kind }) => (areFilesChanged ||= kind === 'damage'));
   scene.on('start-failed', ({ name, host }, problem) => {
-    if (areFilesChanged || scene.troubledMachines.has(host.name)) return;
+    if (areFilesChanged || scene.machinesWithStorageFaults.has(host.name)) return;
     // Other servers stay down, which `recovery` reports.
     if (scene.machines !== null && CORRUPTION.test(problem))
       scene.violate('synced-log', `${name} cannot load files that nobody has changed: ${problem}`);

@@ -10,16 +10,16 @@ export function checkUnrelatedGroup(scene: Scene): void {
   scene.on('unrelated-group', (group) => {
     scene.emit('counted', 'unrelated groups at reused addresses');
     const check = (): void => {
-      const damage = findDamage(group);
-      if (damage === null) return;
+      const problem = findInterference(group);
+      if (problem === null) return;
       scene.off('turn', check);
-      scene.violate('unrelated-group', damage);
+      scene.violate('unrelated-group', problem);
     };
     scene.on('turn', check);
   });
 }
 
-function findDamage({ master, replica, keys }: UnrelatedGroup): string | null {
+function findInterference({ master, replica, keys }: UnrelatedGroup): string | null {
   if (master.dataService === null || replica.dataService === null) return null;
   const { replication, server } = master.dataService;
   if (replication.role !== null)

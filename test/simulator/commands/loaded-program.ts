@@ -4,12 +4,12 @@
  */
 import '../../../src/apps/vedette/accept-loss/accept-loss.js';
 import '../../../src/apps/vedette/backup/backup.js';
-import '../../../src/apps/vedette/backup/backups.js';
+import '../../../src/apps/vedette/backup/list-backups.js';
 import '../../../src/apps/vedette/backup/restore.js';
 import '../../../src/apps/vedette/reshard/reshard.js';
 import '../../../src/apps/vedette/serve/access-commands.js';
-import '../../../src/apps/vedette/serve/first-reports.js';
-import '../../../src/apps/vedette/serve/member-access.js';
+import '../../../src/apps/vedette/serve/member-discovery.js';
+import '../../../src/apps/vedette/serve/member-client.js';
 import '../../../src/apps/vedette/serve/admin-commands.js';
 import '../../../src/apps/vedette/status/harden.js';
 import '../../../src/apps/vedette/status/history.js';
@@ -20,7 +20,7 @@ import '../../../src/apps/vedette/verify/resync.js';
 import '../../../src/apps/vedette/verify/verify.js';
 import '../../../src/operations/backup/following/index.js';
 import '../../../src/operations/backup/restoring/replayed-server.js';
-import '../../../src/operations/backup/rewriting.js';
+import '../../../src/operations/backup/snapshot-rewriting.js';
 import '../../../src/operations/backup/taking/moving-slots.js';
 
 export { runVedette } from '../../../src/apps/vedette/program.js';

@@ -11,9 +11,9 @@ export class MemoryStorage implements Storage {
 
   constructor(readonly description: string) {}
 
-  async list(folder: string, after = '', through = '~'): Promise<string[]> {
+  async list(directory: string, after = '', through = '~'): Promise<string[]> {
     return [...this.objects.keys()]
-      .filter((name) => name.startsWith(folder) && name > after && name <= through)
+      .filter((name) => name.startsWith(directory) && name > after && name <= through)
       .sort();
   }
 
@@ -53,13 +53,13 @@ export function storageAccessTo(storage: Storage): StorageAccess {
     throw new Error('the simulator has only unencrypted backups in a directory');
   };
   return {
-    folder: () => storage,
+    directory: () => storage,
     bucket: refuse,
     encryptor: refuse,
     decryptor: refuse,
     spool: refuse,
     uncompressed: refuse,
     realPath: refuse,
-    giveToOwnerOf: refuse,
+    chownToOwnerOf: refuse,
   };
 }

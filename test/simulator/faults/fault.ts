@@ -2,9 +2,9 @@
 import type { DiskOperation } from '../../../src/base/platform/virtual/index.js';
 import type { LogStep } from '../run/log-steps.js';
 import type { SlotMove } from '../run/slot-move.js';
-import type { WholeSlotMove } from '../run/whole-slot-move.js';
+import type { AtomicSlotMove } from '../run/atomic-slot-move.js';
 import type { ClientMistakeName } from '../serve/client-mistakes.js';
-import type { DamagedFile, Harm } from '../serve/damage.js';
+import type { CorruptibleFile, CorruptionKind } from '../serve/file-corruption.js';
 import type { FiniteLoadName } from '../serve/finite-loads.js';
 import type { GrayTrial } from '../serve/gray-faults.js';
 import type { MistakeName } from '../serve/mistakes.js';
@@ -19,7 +19,7 @@ export const ACTIVE_MASTER = '@active-master';
 /** These stand for the replicas of the active master: all of them, the first one, and all but the last one. */
 export const REPLICAS = '@replicas';
 export const ONE_REPLICA = '@one-replica';
-export const MOST_REPLICAS = '@most-replicas';
+export const MAX_REPLICAS = '@most-replicas';
 /** These stand for all who decide on the active master's failover, and for one: sentinels, other masters or an operator's program. */
 export const DECIDERS = '@deciders';
 export const ONE_DECIDER = '@one-decider';
@@ -40,7 +40,7 @@ export const GROUP_FILE = 'durable-group';
 export type OutageCause = 'SIGTERM' | 'kill' | 'power-loss' | 'torn';
 
 /** The duration of a permanent fault, which stays until the group has shown that it serves despite the fault. */
-export const FOR_GOOD = Infinity;
+export const PERMANENT = Infinity;
 
 export const PROCEDURES = ['rolling restart', 'replacement', 'other size', 'new password'] as const;
 /** The family `procedures` does not draw these. */
@@ -94,7 +94,12 @@ export type FaultDetail =
    * A member is killed, and one kind of its files is corrupted. With `older`, the files get their content from the start of the fault back
    * at its end.
    */
-  | { readonly kind: 'damage'; readonly target: string; readonly file: DamagedFile; readonly harm: Harm }
+  | {
+      readonly kind: 'damage';
+      readonly target: string;
+      readonly file: CorruptibleFile;
+      readonly harm: CorruptionKind;
+    }
   /** Only as a trial: an operator follows a procedure of the manual for `vedette serve`. */
   | { readonly kind: 'procedure'; readonly name: Procedure }
   /** The machine loses power, and with it all data that was not synced. With `torn` a part of these data survives. */
@@ -208,7 +213,7 @@ export type FaultDetail =
   /** An operator reshards or rebalances a group with `--shards`. */
   | ({ readonly kind: 'layout-change' } & LayoutGoal)
   /** An operator migrates slots atomically. */
-  | ({ readonly kind: 'whole-slot-move' } & WholeSlotMove);
+  | ({ readonly kind: 'whole-slot-move' } & AtomicSlotMove);
 
 export type Fault = FaultDetail & {
   /** Milliseconds after the topology was complete. */
@@ -256,7 +261,7 @@ export function describeFault(fault: Fault): string {
   const details = Object.entries(rest)
     .map(([name, value]) => `${name}=${describeValue(value)}`)
     .join(' ');
-  const duration = forMs === FOR_GOOD ? ' for good' : forMs > 0 ? ` for ${forMs} ms` : '';
+  const duration = forMs === PERMANENT ? ' for good' : forMs > 0 ? ` for ${forMs} ms` : '';
   return `${kind} ${details}${duration}`;
 }
 

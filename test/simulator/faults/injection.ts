@@ -5,12 +5,12 @@
 import { isRecordedElsewhere, spareReplicas } from '../run/groups.js';
 import type { Ending, Scene } from '../run/scene.js';
 import type { SlotMove, SlotMoveStage } from '../run/slot-move.js';
-import type { WholeSlotMove } from '../run/whole-slot-move.js';
+import type { AtomicSlotMove } from '../run/atomic-slot-move.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import { failLoads } from './failed-load.js';
 import {
   describeFault,
-  FOR_GOOD,
+  PERMANENT,
   losersOf,
   type Fault,
   type LayoutGoal,
@@ -37,7 +37,7 @@ export interface Operators {
   promote(target: string): void;
   moveReplica(target: string, master: string): void;
   moveSlot(move: SlotMove, onStage: (stage: SlotMoveStage) => void): void;
-  moveWholeSlots(move: WholeSlotMove): void;
+  moveSlotsAtomically(move: AtomicSlotMove): void;
   /** Only in a cluster. */
   fixSlots?(): void;
   /** Only with `--shards`. */
@@ -88,8 +88,8 @@ export class Injection {
   }
 
   /** Ends all faults except the permanent ones. */
-  endPassingFaults(): void {
-    for (const [undo, { forMs }] of [...this.active]) if (forMs !== FOR_GOOD) undo();
+  endTransientFaults(): void {
+    for (const [undo, { forMs }] of [...this.active]) if (forMs !== PERMANENT) undo();
   }
 
   /** Ends all faults: the network is healed, all processes run, and disks work. */
@@ -163,7 +163,7 @@ export class Injection {
       return;
     }
     const end = this.activate(fault);
-    if (end === null || fault.forMs === FOR_GOOD) return;
+    if (end === null || fault.forMs === PERMANENT) return;
     const { virtualWorld } = this.scene.world;
     if (fault.forMs <= 0) {
       end();
@@ -244,7 +244,7 @@ export class Injection {
       case 'guest':
         this.operators.addReplica(fault.target);
         this.scene.losses?.add(world.member(fault.target));
-        return () => this.dismiss(fault.target);
+        return () => this.removeGuest(fault.target);
       case 'pause':
         return this.onMember(fault.target, ({ process }) => {
           process.pause();
@@ -329,7 +329,7 @@ export class Injection {
         this.operators.fixSlots?.();
         return nothing;
       case 'whole-slot-move':
-        this.operators.moveWholeSlots(fault);
+        this.operators.moveSlotsAtomically(fault);
         return nothing;
       case 'layout-change':
         this.operators.changeLayout?.(fault);
@@ -386,7 +386,7 @@ export class Injection {
   }
 
   /** Removes a temporary replica, unless the group cannot do without it now. */
-  private dismiss(name: string): void {
+  private removeGuest(name: string): void {
     const { losses, isHealed, world } = this.scene;
     if (isHealed || losses?.allows([name]) === false) return;
     // The guest may have taken the place of a lost member. A group that needs all of its members cannot give it up then.

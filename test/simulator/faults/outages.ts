@@ -26,7 +26,7 @@ export class Outages {
       restarts.delete(member);
     };
     let isOver = false;
-    scene.losses?.noteOutage(members);
+    scene.losses?.recordOutage(members);
     for (const member of members) {
       const stopMs = random.fraction() * Math.min(spreadMs, forMs / 2);
       const startMs = stopMs + random.fraction() * (forMs - stopMs);

@@ -19,7 +19,7 @@ export class Relocations {
   begin(member: SimulatedMember, keepsDisk: boolean): Undo | null {
     if (!this.mayMove(member, keepsDisk)) return null;
     this.scene.emit('ending', member, keepsDisk ? 'power-loss' : 'replacement');
-    if (!keepsDisk) this.noteGone(member);
+    if (!keepsDisk) this.recordGone(member);
     if (keepsDisk) member.losePower(false);
     else member.replaceMachine();
     this.scene.world.virtualWorld.changeAddress(member.name);
@@ -31,8 +31,8 @@ export class Relocations {
     };
   }
 
-  private noteGone(member: SimulatedMember): void {
-    this.scene.losses?.noteAddressGone(member);
+  private recordGone(member: SimulatedMember): void {
+    this.scene.losses?.recordAddressGone(member);
     if (member.dataService !== null) this.goneIds.add(member.dataService.replication.group.memberId);
   }
 

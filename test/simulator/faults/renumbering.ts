@@ -18,7 +18,7 @@ export class Renumbering {
   begin({ isSwapped, names, forMs }: Extract<Fault, { kind: 'renumbering' }>): Undo {
     const { scene, random } = this;
     const { virtualWorld, members } = scene.world;
-    scene.losses?.noteOutage(members);
+    scene.losses?.recordOutage(members);
     for (const member of members) switchOff(scene, member);
     const former = members.map(({ address }) => address);
     const shift = 1 + random.integer(members.length - 1);
@@ -32,13 +32,13 @@ export class Renumbering {
       return [() => service.set(member.name, member.address), () => this.start(member)];
     });
     const pending = new Set(steps);
-    const take = (step: () => void): void => {
+    const runStep = (step: () => void): void => {
       if (pending.delete(step)) step();
     };
     for (const step of steps)
-      virtualWorld.scheduleAt(virtualWorld.nowMs + random.fraction() * forMs, null, () => take(step));
+      virtualWorld.scheduleAt(virtualWorld.nowMs + random.fraction() * forMs, null, () => runStep(step));
     return () => {
-      steps.forEach(take);
+      steps.forEach(runStep);
       scene.losses?.endOutage();
     };
   }

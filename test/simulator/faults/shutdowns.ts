@@ -7,7 +7,7 @@ import type { Undo } from './fault.js';
 const RESTART_MS = 50;
 
 /** A shutdown waits up to ten seconds for replicas. */
-const LONGEST_SHUTDOWN_MS = 11_000;
+const MAX_SHUTDOWN_MS = 11_000;
 
 export class Shutdowns {
   /** Members whose fault has ended before their process did, with the time at which the shutdown has ended or failed. */
@@ -35,7 +35,7 @@ export class Shutdowns {
   begin(member: SimulatedMember, how: string): Undo {
     const { process } = member;
     const { virtualWorld } = this.scene.world;
-    const deadlineMs = virtualWorld.nowMs + LONGEST_SHUTDOWN_MS;
+    const deadlineMs = virtualWorld.nowMs + MAX_SHUTDOWN_MS;
     this.scene.losses?.expectEnd(member, () => process.isAlive && virtualWorld.nowMs < deadlineMs);
     if (how === 'SIGTERM') process.signal(how);
     else this.scene.world.send(member.name, how.split(' '), () => undefined);

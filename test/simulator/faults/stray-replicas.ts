@@ -19,7 +19,8 @@ export function redirectStrayReplicas(scene: Scene, masterName: string | null): 
     if (member === master || (host !== undefined && world.nameOf(host) === master.name)) continue;
     const isStray =
       host === undefined
-        ? (plan.hasGuards === true || (!scene.mode.hasAlwaysPromised && leadsSecondGroup(member, master))) &&
+        ? (plan.hasGuards === true ||
+            (!scene.mode.wasAlwaysGuaranteed && leadsSecondGroup(member, master))) &&
           isInFirstGroup(member.name) &&
           isForgotten(world, member.name)
         : !world.members.some(({ name }) => name === world.nameOf(host)) ||
@@ -52,8 +53,8 @@ function isForgotten(world: Scene['world'], name: string): boolean {
 export function releaseFormerMembers(scene: Scene): void {
   for (const { member, service } of scene.dataServers) {
     const isGivenUp =
-      scene.losses?.isPromiseExceeded === true && service.replication.group.answer.isEmpty === true;
-    if (scene.mode.hasAlwaysPromised && !isGivenUp) continue;
+      scene.losses?.isToleranceExceeded === true && service.replication.group.status.isEmpty === true;
+    if (scene.mode.wasAlwaysGuaranteed && !isGivenUp) continue;
     const master = serversIn(scene, groupOf(member.name)).find(
       (server) => replicationField(server, 'durable_state') === 'leading',
     );

@@ -6,7 +6,7 @@ import {
   ACTIVE_MASTER,
   DECIDERS,
   MASTER,
-  MOST_REPLICAS,
+  MAX_REPLICAS,
   MOVE_SOURCE,
   MOVE_TARGET,
   ONE_DECIDER,
@@ -63,7 +63,7 @@ export class TargetNames {
   namesOf(targets: readonly string[]): string[] {
     return targets.flatMap((target) => {
       if (target === REPLICAS) return this.replicas();
-      if (target === MOST_REPLICAS) return this.replicas().slice(0, -1);
+      if (target === MAX_REPLICAS) return this.replicas().slice(0, -1);
       return target === DECIDERS ? this.deciders() : [this.nameOf(target)];
     });
   }

@@ -5,7 +5,7 @@
 import { SeededRandom, type Duration } from '../../../src/base/platform/virtual/index.js';
 import { MASTER, type Fault, type FaultDetail, type FaultKind } from '../faults/fault.js';
 import { between, oneOf } from './draw.js';
-import { COMMON, drawDetail, MOMENTARY, type Targets } from './draw-faults.js';
+import { COMMON, drawDetail, INSTANTANEOUS, type Targets } from './draw-faults.js';
 import { withElectionDelay } from './draw-plan.js';
 import type { ClockPlan, Plan, PlannedCluster, PlannedServers, RunKind } from './plan.js';
 
@@ -96,11 +96,11 @@ function drawGroup(random: SeededRandom, kind: RunKind, seed: string, nodes: num
 }
 
 /** @param failoverTargets the members that accept a manual failover command */
-function addServerFaults(extra: Extra, servers: readonly string[], orderTakers: readonly string[]): void {
+function addServerFaults(extra: Extra, servers: readonly string[], failoverTargets: readonly string[]): void {
   let guests = 0;
   extra.set('manual-failover', (from) => ({
     kind: 'manual-failover',
-    target: oneOf(from, orderTakers),
+    target: oneOf(from, failoverTargets),
     how: '',
   }));
   extra.set('replacement', (from) => ({
@@ -160,12 +160,12 @@ function drawFaults(random: SeededRandom, targets: Targets, chaosMs: number): Fa
     const kind = oneOf(random, enabled);
     const detail = drawDetail(random, kind, targets);
     const atMs = between(random, 0, chaosMs);
-    const [least, most] = oneOf(random, [
+    const [min, max] = oneOf(random, [
       [20, 300],
       [300, 1500],
       [1500, 6000],
     ] as const);
-    return { ...detail, atMs, forMs: MOMENTARY.has(kind) ? 0 : between(random, least, most) };
+    return { ...detail, atMs, forMs: INSTANTANEOUS.has(kind) ? 0 : between(random, min, max) };
   });
   return faults.sort((a, b) => a.atMs - b.atMs);
 }

@@ -30,7 +30,7 @@ export const COMMON: readonly FaultKind[] = [
   'command',
 ];
 /** Faults without a duration. */
-export const MOMENTARY: ReadonlySet<FaultKind> = new Set([
+export const INSTANTANEOUS: ReadonlySet<FaultKind> = new Set([
   'cut',
   'clock-jump',
   'command',
@@ -60,7 +60,7 @@ export function drawFaults(random: SeededRandom, targets: Targets, chaosMs: numb
     const kind = oneOf(random, enabled);
     const detail = drawDetail(random, kind, targets);
     const atMs = between(random, 0, chaosMs);
-    const forMs = MOMENTARY.has(kind)
+    const forMs = INSTANTANEOUS.has(kind)
       ? 0
       : kind === 'stall'
         ? between(random, 5, 4000)

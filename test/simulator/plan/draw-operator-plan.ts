@@ -4,13 +4,13 @@
  * plans come on top.
  */
 import { SeededRandom } from '../../../src/base/platform/virtual/index.js';
-import { FOR_GOOD, MOVE_SOURCE, MOVE_TARGET, type Fault, type FaultDetail } from '../faults/fault.js';
+import { PERMANENT, MOVE_SOURCE, MOVE_TARGET, type Fault, type FaultDetail } from '../faults/fault.js';
 import { serverRole, type ListChange, type OperatorStep, type Selection } from '../serve/operator/steps.js';
 import { between, oneOf, shuffled } from './draw.js';
 import { drawServedPlan } from './draw-served-plan.js';
 import { withFaults } from './families/family.js';
 import { withCarelessOperator } from './families/index.js';
-import { drawEnding } from './families/sequences.js';
+import { drawEnding } from './families/restart-sequences.js';
 import type { PlannedMembers, PlannedSite, ServedPlan } from './plan.js';
 import {
   machineName,
@@ -32,7 +32,7 @@ const MAX_BULK_BYTES = MIB;
 /** A fault without its time. */
 type Event = FaultDetail & Pick<Fault, 'forMs' | 'afterMoveMs'>;
 /** Events of the same moment. */
-type Moment = readonly Event[];
+type SimultaneousEvents = readonly Event[];
 
 /** @param families as for `--operator` */
 export function drawOperatorPlan(seed: string, families?: readonly string[]): ServedPlan {
@@ -40,9 +40,9 @@ export function drawOperatorPlan(seed: string, families?: readonly string[]): Se
   const drawn = drawServedPlan(`operator-${seed}`, drawOtherTopology(seed) ?? drawTopology(random));
   const episodes = new Episodes(random, drawn.topology);
   let atMs = 0;
-  const faults = episodes.draw().flatMap((moment) => {
+  const faults = episodes.draw().flatMap((eventGroup) => {
     atMs += between(random, 50, oneOf(random, [200, 1200]));
-    return moment.map((event): Fault => ({ ...event, atMs }));
+    return eventGroup.map((event): Fault => ({ ...event, atMs }));
   });
   const chaosMs = atMs + between(random, 300, 2000);
   const otherFaults = drawn.faults
@@ -123,14 +123,14 @@ class Episodes {
     this.hasShards = topology.shardCount !== undefined;
   }
 
-  draw(): Moment[] {
+  draw(): SimultaneousEvents[] {
     const { random } = this;
     const order = oneOf(random, ['w', 'ww', 'i', 'i', 'wi', 'wi', 'wi', 'iw', 'ii']);
-    const moments = [...order].flatMap((kind) => (kind === 'w' ? this.work() : this.incident()));
-    if (random.chance(0.25)) moments.unshift([{ kind: 'pause', target: PROXY, forMs: FOR_GOOD }]);
+    const eventGroups = [...order].flatMap((kind) => (kind === 'w' ? this.work() : this.incident()));
+    if (random.chance(0.25)) eventGroups.unshift([{ kind: 'pause', target: PROXY, forMs: PERMANENT }]);
     if (random.chance(0.4))
-      moments.unshift([{ kind: 'operator', step: 'backup', isAwaited: true, forMs: 0 }]);
-    return moments;
+      eventGroups.unshift([{ kind: 'operator', step: 'backup', isAwaited: true, forMs: 0 }]);
+    return eventGroups;
   }
 
   anyServer(): string {
@@ -138,7 +138,7 @@ class Episodes {
   }
 
   /** A procedure of the manual, perhaps with its steps in another order. */
-  private work(): Moment[] {
+  private work(): SimultaneousEvents[] {
     const { random } = this;
     const count = between(random, 1, SHARD_SIZE);
     const replaceDisk: OperatorStep = { step: 'replace-disk', target: serverRole(this.shard, 0) };
@@ -196,7 +196,7 @@ class Episodes {
   }
 
   /** One, two or all machines of a shard fail, perhaps while a replica lags. */
-  private incident(): Moment[] {
+  private incident(): SimultaneousEvents[] {
     const { random } = this;
     const failure = oneOf(random, ['disk', 'disk', 'machine', 'machine', 'files'] as const);
     const ranks = oneOf(random, [[0], [2], [0, 1], [0, 1], [0, 1], [1, 2], [0, 1, 2]]);
@@ -214,19 +214,20 @@ class Episodes {
   private failure(kind: 'disk' | 'machine' | 'files', target: string): Event {
     const { random } = this;
     const forMs = between(random, 20, 1500);
-    if (kind === 'disk') return { kind: 'replacement', target, forMs: random.chance(0.2) ? FOR_GOOD : forMs };
-    if (kind === 'machine') return { ...drawEnding(random, target), forMs: FOR_GOOD };
+    if (kind === 'disk')
+      return { kind: 'replacement', target, forMs: random.chance(0.2) ? PERMANENT : forMs };
+    if (kind === 'machine') return { ...drawEnding(random, target), forMs: PERMANENT };
     const file = oneOf(random, ['log', 'snapshot', 'manifest', 'vote', 'state', 'nodes'] as const);
     return { kind: 'damage', target, file, harm: oneOf(random, ['zeros', 'removed'] as const), forMs };
   }
 
   private lag(): Event {
     const { random } = this;
-    const forMs = random.chance(0.7) ? FOR_GOOD : between(random, 500, 5000);
+    const forMs = random.chance(0.7) ? PERMANENT : between(random, 500, 5000);
     return { kind: 'lag', part: 'server', target: serverRole(this.shard, SHARD_SIZE - 1), forMs };
   }
 
-  private carelessly(step: OperatorStep): Moment[] {
+  private carelessly(step: OperatorStep): SimultaneousEvents[] {
     const { random } = this;
     const isCommand = step.step !== 'change-list' && step.step !== 'replace-disk';
     const forMs = isCommand && random.chance(0.25) ? between(random, 20, oneOf(random, [300, 3000])) : 0;

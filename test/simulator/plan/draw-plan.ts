@@ -23,13 +23,13 @@ type Extra = Map<FaultKind, (random: SeededRandom) => FaultDetail>;
  * Share of the clusters in which every master has two replicas. Other clusters with more than four masters have at most
  * one replica per master.
  */
-const CROWDED_SHARE = 0.07;
+const TWO_REPLICAS_SHARE = 0.07;
 /** Share of the clusters with replicas in which operators assign some replicas to other masters. */
 const MOVING_SHARE = 0.2;
 const MAX_REPLICA_MOVES = 3;
 /** Share of the clusters in which operators migrate slots atomically. */
-const WHOLE_SLOTS_SHARE = 0.3;
-const MAX_WHOLE_MOVES = 4;
+const ATOMIC_MOVES_SHARE = 0.3;
+const MAX_ATOMIC_MOVES = 4;
 /** Share of the topologies with votes in which the files with votes are mount points. */
 const MOUNT_SHARE = 0.25;
 /** Share of the topologies with the guards that are off by default. */
@@ -48,8 +48,10 @@ export function drawPlan(kind: RunKind, seed: string): Plan {
   };
   const whole =
     plan.kind === 'cluster'
-      ? withWholeSlotMoves(
-          withElectionDelay(withReplicaMoves(random.chance(CROWDED_SHARE) ? crowded(plan) : plan)),
+      ? withAtomicSlotMoves(
+          withElectionDelay(
+            withReplicaMoves(random.chance(TWO_REPLICAS_SHARE) ? withTwoReplicasEach(plan) : plan),
+          ),
         )
       : plan;
   // These guards concern automatic failovers.
@@ -64,7 +66,7 @@ export function drawFastMovesPlan(kind: RunKind, seed: string): Plan {
   const plan = drawPlan(kind, seed);
   if (plan.kind !== 'cluster') return plan;
   const fast: ClusterPlan = { ...plan, topology: { ...plan.topology, electionDelay: 'fast' } };
-  return plan.faults.some((fault) => fault.kind === 'whole-slot-move') ? fast : withWholeSlotMoves(fast, 1);
+  return plan.faults.some((fault) => fault.kind === 'whole-slot-move') ? fast : withAtomicSlotMoves(fast, 1);
 }
 
 function withUnguardedMembers(plan: Plan): Plan {
@@ -110,12 +112,12 @@ export function withElectionDelay(plan: ClusterPlan): ClusterPlan {
 }
 
 /** In some clusters operators migrate slots atomically, and sometimes cancel the migration. */
-function withWholeSlotMoves(plan: ClusterPlan, share = WHOLE_SLOTS_SHARE): ClusterPlan {
+function withAtomicSlotMoves(plan: ClusterPlan, share = ATOMIC_MOVES_SHARE): ClusterPlan {
   const random = new SeededRandom(`${plan.kind}/${plan.seed}/whole-slots`);
   const { topology, chaosMs } = plan;
   if (!random.chance(share)) return plan;
   const masters = numbered('m', topology.masters, '');
-  const moves = Array.from({ length: between(random, 1, MAX_WHOLE_MOVES) }, (): Fault => {
+  const moves = Array.from({ length: between(random, 1, MAX_ATOMIC_MOVES) }, (): Fault => {
     const slot = keySlot(oneOf(random, TAGS));
     const count = oneOf(random, [1, 100, 5000]);
     const target = oneOf(random, masters);
@@ -130,7 +132,7 @@ function withWholeSlotMoves(plan: ClusterPlan, share = WHOLE_SLOTS_SHARE): Clust
 }
 
 /** Every master has two replicas, so that faults may spare some of them. */
-function crowded(plan: ClusterPlan): ClusterPlan {
+function withTwoReplicasEach(plan: ClusterPlan): ClusterPlan {
   const { topology } = plan;
   return { ...plan, topology: { ...topology, replicas: topology.replicas.map(() => 2) } };
 }

@@ -3,7 +3,7 @@ import { SeededRandom, type Duration } from '../../../src/base/platform/virtual/
 import { MASTER, type Fault, type FaultDetail, type FaultKind } from '../faults/fault.js';
 import { between, oneOf } from './draw.js';
 import { drawClocks } from './draw-durable-plan.js';
-import { COMMON, drawDetail, MOMENTARY } from './draw-faults.js';
+import { COMMON, drawDetail, INSTANTANEOUS } from './draw-faults.js';
 import type { PlannedMembers, ServedPlan } from './plan.js';
 import { groupMachinesOf, machinesOf } from './server-names.js';
 
@@ -75,8 +75,8 @@ function drawFaults(random: SeededRandom, topology: PlannedMembers, chaosMs: num
   if (enabled.length === 0) enabled.push(oneOf(random, possible));
   const faults = Array.from({ length: between(random, 1, MAX_FAULTS) }, (): Fault => {
     const kind = oneOf(random, enabled);
-    const isMomentary = MOMENTARY.has(kind) || kind === 'part-kill';
-    const forMs = isMomentary ? 0 : between(random, 20, oneOf(random, [300, 1500, 4000]));
+    const isInstantaneous = INSTANTANEOUS.has(kind) || kind === 'part-kill';
+    const forMs = isInstantaneous ? 0 : between(random, 20, oneOf(random, [300, 1500, 4000]));
     return { ...drawDetail(random, kind, targets), atMs: between(random, 0, chaosMs), forMs };
   });
   return faults.sort((a, b) => a.atMs - b.atMs);

@@ -3,13 +3,13 @@ import type { Randomness } from '../../../src/base/platform/platform.js';
 import type { SeededRandom } from '../../../src/base/platform/virtual/index.js';
 
 /** Both bounds included. */
-export function between(random: Randomness, least: number, most: number): number {
-  return least + random.integer(most - least + 1);
+export function between(random: Randomness, min: number, max: number): number {
+  return min + random.integer(max - min + 1);
 }
 
 /** As {@link between}, but each order of magnitude is equally likely. */
-export function betweenOnLogScale(random: Randomness, least: number, most: number): number {
-  return Math.round(least * (most / least) ** random.fraction());
+export function betweenOnLogScale(random: Randomness, min: number, max: number): number {
+  return Math.round(min * (max / min) ** random.fraction());
 }
 
 export function oneOf<T>(random: Randomness, choices: readonly T[]): T {
@@ -25,12 +25,12 @@ export function someOf<T>(random: SeededRandom, choices: readonly T[]): T[] {
 
 /** Draws the duration of a fault: short, about as long as failure detection takes, or long. */
 export function faultDurationMs(random: SeededRandom): number {
-  const [least, most] = oneOf(random, [
+  const [min, max] = oneOf(random, [
     [20, 300],
     [300, 3000],
     [3000, 20_000],
   ] as const);
-  return between(random, least, most);
+  return between(random, min, max);
 }
 
 /** All choices, in a random order. */

@@ -1,6 +1,6 @@
 /** Shrinks a failing plan: fewer faults and knobs, less time, fewer clients, as long as the same rule is broken first. */
 import { maxOf } from '../../../src/base/platform/arrays.js';
-import { FOR_GOOD } from '../faults/fault.js';
+import { PERMANENT } from '../faults/fault.js';
 import type { AnyPlan } from '../plan/plan.js';
 import { run, type RunOutcome } from '../run/run.js';
 
@@ -24,7 +24,7 @@ export async function shrink(failure: RunOutcome, budget = 90): Promise<RunOutco
   );
   if (best.plan.hasBurstClient === true) await tryPlan({ ...best.plan, hasBurstClient: false });
   const lastEndMs = maxOf(
-    best.plan.faults.map(({ atMs, forMs }) => atMs + (forMs === FOR_GOOD ? 0 : forMs)),
+    best.plan.faults.map(({ atMs, forMs }) => atMs + (forMs === PERMANENT ? 0 : forMs)),
     0,
   );
   if (lastEndMs + 1000 < best.plan.chaosMs) await tryPlan({ ...best.plan, chaosMs: lastEndMs + 1000 });

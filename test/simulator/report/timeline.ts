@@ -1,6 +1,6 @@
 /** The events of a run as lines of text: faults, steps of failovers, starts and ends of processes, violations. */
 import type { AbortReason, FailoverEvent, HoldReason } from '../../../src/failover/events.js';
-import { toldOf } from '../../../src/failover/steps.js';
+import { describeStep } from '../../../src/failover/steps.js';
 import { describeFault } from '../faults/fault.js';
 import type { Ending, Scene } from '../run/scene.js';
 
@@ -49,8 +49,8 @@ export function recordTimeline(scene: Scene): TimelineEntry[] {
 function describeEvent(event: FailoverEvent): string {
   const detail =
     'stage' in event ? ` ${event.stage}` : event.kind === 'epoch-advanced' ? ` ${event.epoch}` : '';
-  const words = toldOf(event.kind, event, CAUSES) ?? event.kind + detail;
-  return words.replace(/\b([0-9a-f]{8})[0-9a-f]{32}\b/g, '$1');
+  const description = describeStep(event.kind, event, CAUSES) ?? event.kind + detail;
+  return description.replace(/\b([0-9a-f]{8})[0-9a-f]{32}\b/g, '$1');
 }
 
 /** `   12.345 s  sentinel-1  wins epoch 3  (server-1)` */

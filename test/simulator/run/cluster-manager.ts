@@ -21,7 +21,7 @@ import {
 } from './slot-move.js';
 
 /** The operator gives up a command without a reply after this time, and may work on its slot again. */
-const PATIENCE_MS = 15_000;
+const COMMAND_TIMEOUT_MS = 15_000;
 
 export class ClusterManager {
   private readonly operators = new Map<number, SlotOperator>();
@@ -58,7 +58,7 @@ export class ClusterManager {
   /** No other work on the slot is under way, and every master that may have keys of it can be asked. */
   private isReady(slot: number): boolean {
     const { world } = this;
-    if (world.nowMs - (this.operators.get(slot)?.activeMs ?? -Infinity) < PATIENCE_MS) return false;
+    if (world.nowMs - (this.operators.get(slot)?.activeMs ?? -Infinity) < COMMAND_TIMEOUT_MS) return false;
     const masterIds = new Set(this.masters.map((name) => world.id(name)));
     return this.masters.every((name) => {
       const { nodes, migratingTo, importingFrom } = world.cluster(name).view;

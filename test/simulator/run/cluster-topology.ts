@@ -23,7 +23,7 @@ import { LossAcceptance } from './loss-acceptance.js';
 import type { Scene } from './scene.js';
 import type { SlotMove, SlotMoveStage } from './slot-move.js';
 import type { SimulatedTopology } from './topology.js';
-import { moveWholeSlots, type WholeSlotMove } from './whole-slot-move.js';
+import { moveSlotsAtomically, type AtomicSlotMove } from './atomic-slot-move.js';
 
 /** Time for votes, expired elections, and replicas that wait for their turn. */
 const SLACK_MS = 120_000;
@@ -59,7 +59,7 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     );
     this.manager = new ClusterManager(
       this.world,
-      () => this.scene?.losses?.isPromiseExceeded !== false || !this.scene.mode.hasAlwaysPromised,
+      () => this.scene?.losses?.isToleranceExceeded !== false || !this.scene.mode.wasAlwaysGuaranteed,
     );
     this.recoveryLimitMs = SLACK_MS + 20 * topology.nodeTimeoutMs;
   }
@@ -173,8 +173,8 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     this.manager.fix();
   }
 
-  moveWholeSlots(move: WholeSlotMove): void {
-    moveWholeSlots(this.world, move);
+  moveSlotsAtomically(move: AtomicSlotMove): void {
+    moveSlotsAtomically(this.world, move);
   }
 
   /** Does what only an operator can do: repairs open slots, and accepts the loss of data if a shard cannot recover. */
@@ -198,11 +198,11 @@ export class SimulatedClusterTopology implements SimulatedTopology {
     if (open !== undefined) return `slot ${open} is open`;
     const names = world.runningNames;
     const [first] = names;
-    const picture = world.picture(first);
+    const picture = world.describeView(first);
     for (const name of names) {
       const { view, replication } = world.cluster(name);
-      if (world.picture(name) !== picture)
-        return `${name} sees\n${world.picture(name)}\n${first} sees\n${picture}`;
+      if (world.describeView(name) !== picture)
+        return `${name} sees\n${world.describeView(name)}\n${first} sees\n${picture}`;
       if (!view.isServing) return `${name} does not serve:\n${picture}`;
       const { role } = replication;
       if (role === null) continue;

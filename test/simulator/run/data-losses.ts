@@ -36,7 +36,7 @@ export class DataLosses {
   /** How many servers may be lost at a time. */
   private readonly tolerance: number;
   /** More nodes have lost their data together than the group tolerates. */
-  isPromiseExceeded = false;
+  isToleranceExceeded = false;
   /** Every server was a member at the same time. Before that there is no group that could survive a loss. */
   private hasFormed = false;
 
@@ -108,13 +108,13 @@ export class DataLosses {
         new Set([...this.lost.keys(), ...this.stopped.keys(), ...this.inSafeOutage]),
       ) > tolerance
     ) {
-      this.isPromiseExceeded = true;
+      this.isToleranceExceeded = true;
       this.scene.lossWindows.add('more failures than tolerated');
     }
   }
 
   /** With `appendfsync always` a group keeps its guarantees even if all servers stop, also while it recovers from an earlier fault. */
-  noteOutage(members: readonly SimulatedMember[]): void {
+  recordOutage(members: readonly SimulatedMember[]): void {
     const { topology, faults } = this.scene.plan;
     this.forgetRecovered();
     const isLogged = topology.persistence === 'aof-always' && faults.every(({ kind }) => kind !== 'setting');
@@ -129,7 +129,7 @@ export class DataLosses {
   }
 
   /** The server counts as lost until its master says that the group survives one more failure, as the manual requires. */
-  noteAddressGone({ name }: SimulatedMember): void {
+  recordAddressGone({ name }: SimulatedMember): void {
     this.withGoneAddress.add(name);
   }
 

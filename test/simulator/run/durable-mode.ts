@@ -18,20 +18,20 @@ import { processName } from './histories.js';
 import { isLeading, isRecovered } from './leadership.js';
 import type { Scene } from './scene.js';
 
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 export class DurableMode {
   isOn: boolean;
   offSinceMs = 0;
   /** The master has changed while the mode was off, and the mode is not on again yet. */
-  isPromiseSuspended = false;
+  areGuaranteesSuspended = false;
   /** Writes that may have been lost while the guarantees were suspended. */
-  readonly unpromised = new Set<Write>();
+  readonly unguaranteed = new Set<Write>();
   /** All servers have been members since the setting came, perhaps of two groups. */
   haveAllJoined = false;
   /** The process that has led last with the mode on. Before that, the first one that was seen as master. */
   private master: string | null = null;
-  private lookedAtMs = 0;
+  private checkedAtMs = 0;
   private hasResumed = false;
 
   constructor(private readonly scene: Scene) {
@@ -52,13 +52,13 @@ export class DurableMode {
       );
     });
     scene.on('ending', (member) => {
-      if (!this.isOn && processName(member) === this.master) this.isPromiseSuspended = true;
+      if (!this.isOn && processName(member) === this.master) this.areGuaranteesSuspended = true;
     });
   }
 
   /** Whether the guarantees cover every acknowledged write of the run. */
-  get hasAlwaysPromised(): boolean {
-    return !this.isPromiseSuspended && !this.hasResumed;
+  get wasAlwaysGuaranteed(): boolean {
+    return !this.areGuaranteesSuspended && !this.hasResumed;
   }
 
   private observe(member: SimulatedMember): void {
@@ -73,9 +73,9 @@ export class DurableMode {
     }
     const isMaster = member.dataService.replication.role === null;
     if (isMaster) this.master ??= processName(member);
-    if (isMaster !== (processName(member) === this.master)) this.isPromiseSuspended = true;
-    if (scene.nowMs - this.lookedAtMs < LOOK_MS) return;
-    this.lookedAtMs = scene.nowMs;
+    if (isMaster !== (processName(member) === this.master)) this.areGuaranteesSuspended = true;
+    if (scene.nowMs - this.checkedAtMs < POLL_INTERVAL_MS) return;
+    this.checkedAtMs = scene.nowMs;
     const servers = serversIn(scene, FIRST_GROUP);
     this.haveAllJoined =
       servers.every((each) => acknowledgementsAt(each) > 0) &&
@@ -89,22 +89,22 @@ export class DurableMode {
     this.offSinceMs = scene.nowMs;
     scene.emit('mode-switched', false);
     // A server that has lost its data may be the next master, because a plain promotion asks no member.
-    if (scene.isBuilt && scene.losses?.isAnyLost === true) this.isPromiseSuspended = true;
+    if (scene.isBuilt && scene.losses?.isAnyLost === true) this.areGuaranteesSuspended = true;
   }
 
   private switchOn(): void {
     const { scene } = this;
     this.isOn = true;
     scene.emit('mode-switched', true);
-    if (!this.isPromiseSuspended) return;
-    this.isPromiseSuspended = false;
+    if (!this.areGuaranteesSuspended) return;
+    this.areGuaranteesSuspended = false;
     this.hasResumed = true;
     scene.lossWindows.add('durable mode was off', this.offSinceMs);
-    scene.operations.takeNewKeys();
+    scene.operations.rotateKeys();
     const masters = scene.dataServers.filter(({ service }) => service.replication.role === null);
     for (const write of scene.writes.all) {
       const isKept = masters.some(({ service }) => service.server.keyspace.databases[0].exists(write.key));
-      if (!isKept) this.unpromised.add(write);
+      if (!isKept) this.unguaranteed.add(write);
     }
   }
 }

@@ -13,7 +13,7 @@ export const OPERATOR_PROGRAM = 'failover-operator';
 
 const WATCH_MS = 300;
 const PING_TIMEOUT_MS = 500;
-const ORDER_TIMEOUT_MS = 3000;
+const COMMAND_TIMEOUT_MS = 3000;
 
 export class FailoverOperator {
   private readonly process: VirtualProcess;
@@ -44,14 +44,14 @@ export class FailoverOperator {
 
   /** Makes this server the master although the others may have had data that it has not. */
   acceptLoss(name: string): void {
-    this.ask(name, [['FAILOVER', 'ACCEPT-LOSS']], ORDER_TIMEOUT_MS, ([reply]) => {
+    this.request(name, [['FAILOVER', 'ACCEPT-LOSS']], COMMAND_TIMEOUT_MS, ([reply]) => {
       if (reply === 'OK') this.masterName = name;
     });
   }
 
   private watch(): void {
-    const questions = [['PING'], ['ROLE'], ...(this.readsInfo ? [['INFO', 'replication']] : [])];
-    this.ask(this.masterName, questions, PING_TIMEOUT_MS, ([pong, role, info]) => {
+    const probes = [['PING'], ['ROLE'], ...(this.readsInfo ? [['INFO', 'replication']] : [])];
+    this.request(this.masterName, probes, PING_TIMEOUT_MS, ([pong, role, info]) => {
       const isIsolated = typeof info === 'string' && info.includes('durable_isolated:1');
       if (pong === 'PONG' && Array.isArray(role) && role[0] === 'master' && !isIsolated)
         this.correctReplicas();
@@ -65,7 +65,7 @@ export class FailoverOperator {
       this.isChanging = false;
       return;
     }
-    this.ask(name, [['REPLICAOF', 'NO', 'ONE']], ORDER_TIMEOUT_MS, ([reply]) => {
+    this.request(name, [['REPLICAOF', 'NO', 'ONE']], COMMAND_TIMEOUT_MS, ([reply]) => {
       if (reply !== 'OK') {
         this.tryNext(others);
         return;
@@ -83,19 +83,19 @@ export class FailoverOperator {
       const replication = this.world.member(name).dataService?.replication;
       if (name === this.masterName || replication === undefined || replication.role?.link.host === host)
         continue;
-      const order = [
+      const adminCommand = [
         ['MULTI'],
         ['REPLICAOF', host, String(SERVER_PORT)],
         ['CONFIG', 'REWRITE'],
         ['CLIENT', 'KILL', 'TYPE', 'normal'],
         ['EXEC'],
       ];
-      this.ask(name, order, ORDER_TIMEOUT_MS, () => undefined);
+      this.request(name, adminCommand, COMMAND_TIMEOUT_MS, () => undefined);
     }
   }
 
   /** @param done gets the replies; null for those that did not come */
-  private ask(
+  private request(
     name: string,
     commands: readonly (readonly string[])[],
     timeoutMs: number,

@@ -40,11 +40,11 @@ export function isIndispensable(
 ): boolean {
   const group = member.dataService?.replication.group;
   // A server reads its id after its dataset.
-  const isOwn = ({ id, host }: GroupMember): boolean =>
+  const isSelf = ({ id, host }: GroupMember): boolean =>
     group?.hasStarted === true ? id === group.memberId : [member.name, member.address].includes(host);
   const needsIt = ({ members, acknowledgements }: Membership): boolean =>
-    members.some(isOwn) &&
-    members.filter((each) => !isOwn(each) && !goneIds.has(each.id)).length <= acknowledgements;
+    members.some(isSelf) &&
+    members.filter((each) => !isSelf(each) && !goneIds.has(each.id)).length <= acknowledgements;
   return serversIn(scene, groupOf(member.name)).some(({ dataService }) => {
     const record = dataService?.replication.group.record ?? null;
     return record !== null && membershipsOf(record).filter(isFormed).some(needsIt);
@@ -53,10 +53,10 @@ export function isIndispensable(
 
 /** Whether a record still has this running server at an address that it has lost, and under no name. */
 export function isRecordedElsewhere(scene: Scene, { name, address, dataService }: SimulatedMember): boolean {
-  const ownId = dataService?.replication.group.memberId;
+  const localId = dataService?.replication.group.memberId;
   return serversIn(scene, groupOf(name)).some((server) =>
     server.dataService?.replication.group.record?.members.some(
-      ({ id, host }) => id === ownId && ![name, address, ''].includes(host),
+      ({ id, host }) => id === localId && ![name, address, ''].includes(host),
     ),
   );
 }

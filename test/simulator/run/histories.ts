@@ -23,7 +23,7 @@ export interface Position {
 }
 
 /** The position of a command that writes or deletes a key. */
-export interface Place extends Position {
+export interface KeyPosition extends Position {
   readonly isRemoval: boolean;
 }
 
@@ -58,7 +58,7 @@ export class Histories {
   private readonly histories = new Map<string, History>();
   private readonly readers = new Map<string, Reader>();
   /** By key: all positions of commands that write or delete it. */
-  private readonly places = new Map<string, Place[]>();
+  private readonly keyPositions = new Map<string, KeyPosition[]>();
   /** The positions of commands that delete all keys. */
   readonly flushes: Position[] = [];
   /** By process and history: the greatest offset that the process has reached. */
@@ -77,19 +77,19 @@ export class Histories {
   }
 
   /** The positions of the write's key in all histories. An offset is at or before the end of its command. */
-  placesOf({ number }: Write): readonly Place[] {
-    return this.places.get(`${KEY_PREFIX}${number}`) ?? [];
+  keyPositionsOf({ number }: Write): readonly KeyPosition[] {
+    return this.keyPositions.get(`${KEY_PREFIX}${number}`) ?? [];
   }
 
   /** All processes that ever had the write in their history, or loaded a snapshot with it. */
   processesThatHad(write: Write): Set<string> {
     const processes = new Set<string>();
     for (const [process, loaded] of this.loaded) if (loaded.has(write.number)) processes.add(process);
-    const places = this.placesOf(write);
+    const keyPositions = this.keyPositionsOf(write);
     for (const [process, reached] of this.reached) {
       for (const [replid, offset] of reached) {
         const present = { replid, offset };
-        if (places.some((past) => this.includes(present, past))) processes.add(process);
+        if (keyPositions.some((past) => this.includes(present, past))) processes.add(process);
       }
     }
     return processes;
@@ -121,13 +121,13 @@ export class Histories {
     if (isSame && last.offset === offset) return;
     this.readers.set(member.name, { replid, offset, incarnation });
     const known = this.historyOf(replid, previous, offset);
-    this.noteReached(processName(member), replid, offset);
+    this.recordReached(processName(member), replid, offset);
     // A promoted replica continues its stream. After a snapshot a stream begins anew.
     const isContinued =
       isSame || (last !== undefined && last.incarnation === incarnation && last.replid === previous?.replid);
     const { backlog } = stream;
     if (!isContinued || offset < last.offset || (backlog?.first ?? offset) > last.offset + 1) {
-      this.noteLoaded(member, service);
+      this.recordLoaded(member, service);
     }
     if (backlog === null || backlog.length === 0) return;
     const from = Math.max(isContinued ? last.offset + 1 : 0, backlog.first);
@@ -206,19 +206,19 @@ export class Histories {
     history.length = length;
     const text = bytes.latin1Slice();
     for (const { index } of text.matchAll(FLUSHES)) this.flushes.push({ replid, offset: base + index });
-    this.notePlaces(text.matchAll(WRITES), { replid, offset: base, isRemoval: false });
-    this.notePlaces(text.matchAll(REMOVALS), { replid, offset: base, isRemoval: true });
+    this.recordKeyPositions(text.matchAll(WRITES), { replid, offset: base, isRemoval: false });
+    this.recordKeyPositions(text.matchAll(REMOVALS), { replid, offset: base, isRemoval: true });
   }
 
   /** @param start the position at which the searched text begins */
-  private notePlaces(matches: Iterable<RegExpExecArray>, start: Place): void {
+  private recordKeyPositions(matches: Iterable<RegExpExecArray>, start: KeyPosition): void {
     for (const match of matches) {
       const [whole, keys] = match;
-      const place = { ...start, offset: start.offset + match.index + whole.length - 1 };
+      const keyPosition = { ...start, offset: start.offset + match.index + whole.length - 1 };
       for (const [, key] of keys.matchAll(KEYS)) {
-        const places = this.places.get(key) ?? [];
-        places.push(place);
-        this.places.set(key, places);
+        const keyPositions = this.keyPositions.get(key) ?? [];
+        keyPositions.push(keyPosition);
+        this.keyPositions.set(key, keyPositions);
       }
     }
   }
@@ -243,16 +243,16 @@ export class Histories {
     return history;
   }
 
-  private noteLoaded(member: SimulatedMember, { server }: DataService): void {
+  private recordLoaded(member: SimulatedMember, { server }: DataService): void {
     const [database] = server.keyspace.databases;
-    const isInNoStream = (write: Write): boolean => this.placesOf(write).length === 0;
+    const isInNoStream = (write: Write): boolean => this.keyPositionsOf(write).length === 0;
     const loaded = this.scene.writes.all.filter((write) => isInNoStream(write) && database.exists(write.key));
     const process = processName(member);
     const before = this.loaded.get(process) ?? [];
     this.loaded.set(process, new Set([...before, ...loaded.map(({ number }) => number)]));
   }
 
-  private noteReached(process: string, replid: string, offset: number): void {
+  private recordReached(process: string, replid: string, offset: number): void {
     const reached = this.reached.get(process) ?? new Map<string, number>();
     reached.set(replid, Math.max(offset, reached.get(replid) ?? 0));
     this.reached.set(process, reached);

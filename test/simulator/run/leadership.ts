@@ -62,13 +62,13 @@ export function isRecovered(scene: Scene, { name, address }: SimulatedMember): b
 
 /** Whether the plan lets the node's shard elect by itself, and the shard has begun to. */
 export function electsInShard({ plan }: Scene, { dataService }: SimulatedMember): boolean {
-  return hasShardElections(plan) && dataService?.cluster?.view.electsInShard === true;
+  return hasShardElections(plan) && dataService?.cluster?.view.usesShardElections === true;
 }
 
 /** False once a shard has been plain, or has lost more data than it tolerates. */
 export function keepsShardGuarantees({ losses, machines, mode }: Scene): boolean {
   return (
-    losses?.isPromiseExceeded !== true && machines?.isBeyondGuarantees !== true && mode.hasAlwaysPromised
+    losses?.isToleranceExceeded !== true && machines?.isBeyondGuarantees !== true && mode.wasAlwaysGuaranteed
   );
 }
 

@@ -2,10 +2,10 @@
  * The last resort of an operator: more servers have lost their data than their group survives, so it never finds a master by
  * itself. The operator waits, then chooses the server with the most data and accepts that the rest is lost.
  */
-import { answersFor } from '../../../src/failover/durable/answer.js';
+import { hasOrHadId } from '../../../src/failover/durable/voter-status.js';
 import { membershipsOf, type GroupMember } from '../../../src/failover/durable/group-record.js';
-import { answersNeeded, hasFormed, isFormed, membersNeeded } from '../../../src/failover/durable/quorum.js';
-import { compareHistories } from '../../../src/failover/durable/history.js';
+import { votesNeeded, hasFormed, isFormed, membersNeeded } from '../../../src/failover/durable/quorum.js';
+import { compareHistories } from '../../../src/failover/durable/history-position.js';
 import { compareTerms, NO_TERM } from '../../../src/failover/durable/term.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import type { Durability } from '../plan/plan.js';
@@ -16,7 +16,7 @@ import type { Scene } from './scene.js';
 import { areAllMembersBack } from './self-recovery.js';
 
 /** The number of repair rounds in which the group may still recover by itself. */
-const PATIENCE = 4;
+const REPAIRS_BEFORE_ACCEPTING = 4;
 
 interface RunningServer {
   readonly member: SimulatedMember;
@@ -40,9 +40,9 @@ export class LossAcceptance {
     });
     // A server without the mode gives up its vote. If another one fails meanwhile, too few voters can be left.
     const lacksVoters =
-      !scene.mode.hasAlwaysPromised && !running.some((each) => hasVoters(scene, each, running));
-    const isExceeded = this.durability.exceedsPromise || scene.losses?.isPromiseExceeded === true;
-    if (!(isExceeded || lacksVoters) || ++this.repairs <= PATIENCE) return null;
+      !scene.mode.wasAlwaysGuaranteed && !running.some((each) => hasVoters(scene, each, running));
+    const isExceeded = this.durability.exceedsPromise || scene.losses?.isToleranceExceeded === true;
+    if (!(isExceeded || lacksVoters) || ++this.repairs <= REPAIRS_BEFORE_ACCEPTING) return null;
     if (areAllMembersBack(scene, members)) return null;
     if (running.length === 0 || running.some(({ service }) => isLeading(service))) return null;
     const { name } = running.reduce((a, b) => (compareData(b, a) > 0 ? b : a)).member;
@@ -56,7 +56,7 @@ export class LossAcceptance {
    * @param master the server that they name, which is a replica or is gone
    */
   isStuckWithoutMode({ world, dataServers, mode }: Scene, master: string): boolean {
-    if (this.durability === undefined || mode.hasAlwaysPromised) return false;
+    if (this.durability === undefined || mode.wasAlwaysGuaranteed) return false;
     const isGone = !dataServers.some(({ member }) => member.name === master);
     const isStuck = dataServers.every(
       ({ service: { replication } }) => !replication.group.isEnabled && (isGone || replication.role !== null),
@@ -64,7 +64,7 @@ export class LossAcceptance {
     const isHeldDurable = world.members.some(
       ({ sentinelService }) => sentinelService?.sentinel.masters.get(MASTER_NAME)?.isDurable === true,
     );
-    return isStuck && isHeldDurable && ++this.repairs > PATIENCE;
+    return isStuck && isHeldDurable && ++this.repairs > REPAIRS_BEFORE_ACCEPTING;
   }
 }
 
@@ -75,14 +75,14 @@ export class LossAcceptance {
 function hasVoters({ world }: Scene, { service }: RunningServer, running: readonly RunningServer[]): boolean {
   const { isMember, record } = service.replication.group;
   if (!isMember || record === null || !hasFormed(record)) return false;
-  const answers = running.map((each) => each.service.replication.group.answer);
+  const statuses = running.map((each) => each.service.replication.group.status);
   const votes = ({ id }: GroupMember): boolean =>
-    answers.some((answer) => answer.record?.group === record.group && answersFor(answer, id));
+    statuses.some((status) => status.record?.group === record.group && hasOrHadId(status, id));
   const hasSuccessor = ({ host, local }: GroupMember): boolean =>
     running.some(({ member }) => member.name === world.nameOf(local?.host ?? host));
   return membershipsOf(record).every(
     (membership) =>
-      membership.members.filter(votes).length >= answersNeeded(membership) &&
+      membership.members.filter(votes).length >= votesNeeded(membership) &&
       (!isFormed(membership) ||
         membership.members.filter((each) => votes(each) || hasSuccessor(each)).length >=
           membersNeeded(membership)),
@@ -91,7 +91,7 @@ function hasVoters({ world }: Scene, { service }: RunningServer, running: readon
 
 /** Servers that do not know how much of the stream they have restored are compared by the last record that they knew. */
 function compareData({ service: a }: RunningServer, { service: b }: RunningServer): number {
-  const [first, second] = [a.replication.group.answer, b.replication.group.answer];
+  const [first, second] = [a.replication.group.status, b.replication.group.status];
   return (
     compareHistories(first.history, second.history) ||
     compareTerms(first.record?.term ?? NO_TERM, second.record?.term ?? NO_TERM)

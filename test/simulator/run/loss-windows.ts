@@ -19,7 +19,7 @@ export type Excuse =
 /** When a client has sent an operation, and when it got the reply. */
 export interface Span {
   readonly sentMs: number;
-  readonly answeredMs: number;
+  readonly repliedAtMs: number;
 }
 
 interface Window {
@@ -47,18 +47,18 @@ export class LossWindows {
     const { plan, mode } = this.scene;
     if ((plan.durability?.acknowledgements ?? 0) === 0) return () => 'asynchronous replication';
     const causes = [...this.causes];
-    if (mode.isPromiseSuspended)
+    if (mode.areGuaranteesSuspended)
       causes.push({ excuse: 'durable mode was off', fromMs: mode.offSinceMs, untilMs: Infinity });
     if (causes.length === 0) return () => null;
     const windows = this.survivorsByTag().flatMap((survivors) =>
       causes.map((cause) => this.widen(cause, survivors)),
     );
-    return ({ sentMs, answeredMs }) =>
-      windows.find(({ fromMs, untilMs }) => answeredMs >= fromMs && sentMs <= untilMs)?.excuse ?? null;
+    return ({ sentMs, repliedAtMs }) =>
+      windows.find(({ fromMs, untilMs }) => repliedAtMs >= fromMs && sentMs <= untilMs)?.excuse ?? null;
   }
 
   /** As {@link judge}, for a checker at the end of a run. The coverage counts the excused operations. */
-  excuser(what: string): (span: Span) => boolean {
+  excusePredicate(what: string): (span: Span) => boolean {
     const excuseOf = this.judge();
     return (span) => {
       const excuse = excuseOf(span);

@@ -65,7 +65,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     if (target === masterName || !world.runningNames.includes(masterName)) return;
     const to = ['TO', world.hostOf(target), SERVER_PORT];
     world.send(masterName, ['FAILOVER', ...to, 'TIMEOUT', COORDINATED_TIMEOUT_MS], (reply) => {
-      if (reply === 'OK') this.watchHandover(target, COORDINATED_TIMEOUT_MS * 2);
+      if (reply === 'OK') this.watchSwitchover(target, COORDINATED_TIMEOUT_MS * 2);
     });
   }
 
@@ -77,7 +77,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     }
     if (!world.member(target).isRunning) return;
     this.masterName = target;
-    this.order(target, ['REPLICAOF', 'NO', 'ONE']);
+    this.sendCommand(target, ['REPLICAOF', 'NO', 'ONE']);
     for (const { name } of world.members) if (name !== target) this.follow(name, target);
   }
 
@@ -93,7 +93,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     throw new Error('only a cluster has slots');
   }
 
-  moveWholeSlots(): void {
+  moveSlotsAtomically(): void {
     throw new Error('only a cluster has slots');
   }
 
@@ -107,7 +107,7 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     const { masterName, world } = this;
     scene.emit('repaired', 'roles ordered again', masterName);
     if (world.member(masterName).dataService?.replication.role !== null) {
-      this.order(masterName, ['REPLICAOF', 'NO', 'ONE']);
+      this.sendCommand(masterName, ['REPLICAOF', 'NO', 'ONE']);
     }
     for (const { name } of world.members) if (name !== masterName) this.follow(name, masterName);
   }
@@ -116,13 +116,13 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
     return replicationProblem(this.world, this.master());
   }
 
-  private watchHandover(target: string, leftMs: number): void {
+  private watchSwitchover(target: string, leftMs: number): void {
     const { virtualWorld } = this.world;
     if (leftMs <= 0) return;
     virtualWorld.scheduleAt(virtualWorld.nowMs + 50, null, () => {
       const service = this.world.member(target).dataService;
       if (service !== null && service.replication.role === null) this.masterIs(target);
-      else this.watchHandover(target, leftMs - 50);
+      else this.watchSwitchover(target, leftMs - 50);
     });
   }
 
@@ -132,10 +132,10 @@ export class SimulatedReplicationTopology implements SimulatedTopology {
   }
 
   private follow(name: string, master: string): void {
-    this.order(name, ['REPLICAOF', this.world.hostOf(master), SERVER_PORT]);
+    this.sendCommand(name, ['REPLICAOF', this.world.hostOf(master), SERVER_PORT]);
   }
 
-  private order(name: string, args: readonly (string | number)[]): void {
+  private sendCommand(name: string, args: readonly (string | number)[]): void {
     if (!this.world.member(name).isRunning) return;
     this.world.send(name, args, () => undefined);
     this.world.send(name, ['CONFIG', 'REWRITE'], () => undefined);

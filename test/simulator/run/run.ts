@@ -4,7 +4,7 @@
  */
 import type { LogLevel } from '../../../src/base/log/logger.js';
 import { installCheckers } from '../checkers/index.js';
-import { checkVerdict } from '../checkers/true-verdict.js';
+import { checkVerdict } from '../checkers/status-verdict.js';
 import { describeFault, type Fault } from '../faults/fault.js';
 import { Injection } from '../faults/injection.js';
 import { hasCarelessOperator, isSharded, type AnyPlan } from '../plan/plan.js';
@@ -25,7 +25,7 @@ import { SimulatedSentinelTopology } from './sentinel-topology.js';
 import type { RunSteps, SimulatedTopology } from './topology.js';
 import { TraceHash } from './trace-hash.js';
 import {
-  findUnreadiness,
+  findNotReadyReason,
   hasRedundancy,
   hasWrittenSince,
   isIndispensable,
@@ -124,7 +124,7 @@ class RunSequence implements RunSteps {
     const later = faults.filter(({ isFromStart }) => !isFromStart);
     if (!(await (topology.play?.(later, this) ?? this.play(later)))) return;
     if (topology.endure !== undefined) {
-      this.injection.endPassingFaults();
+      this.injection.endTransientFaults();
       if (!(await topology.endure(scene, this)) || !(await checkVerdict(scene))) return;
     }
     scene.isHealed = true;
@@ -209,9 +209,9 @@ class RunSequence implements RunSteps {
     }
     const startMs = scene.nowMs;
     const master = (): SimulatedMember => scene.world.member(scene.latestWrite!.server);
-    const findObstacle = (): string | null =>
-      (scene.latestWrite?.sentMs ?? 0) < startMs ? 'no client writes' : findUnreadiness(scene, master());
-    if (!(await this.waitFor('liveness', findObstacle))) return false;
+    const findBlocker = (): string | null =>
+      (scene.latestWrite?.sentMs ?? 0) < startMs ? 'no client writes' : findNotReadyReason(scene, master());
+    if (!(await this.waitFor('liveness', findBlocker))) return false;
     if (!hasRedundancy(scene, master())) return this.skip('no server to spare');
     if (trial.kind === 'disk-hang' && isIndispensable(scene, this.injection.nameOf(trial.target)))
       return this.skip('a master without replicas');

@@ -20,7 +20,7 @@ import { ServedGroup } from '../serve/served-group.js';
 import type { ServedMachines } from '../serve/served-machines.js';
 import { ShardedGroup } from '../serve/shards/sharded-group.js';
 import type { ServedWorld } from '../serve/served-world.js';
-import type { SentChange } from '../workload/administering-client.js';
+import type { SentChange } from '../workload/admin-client.js';
 import type { BlockedRead } from '../workload/blocked-reader.js';
 import type { ProbedKey } from '../workload/key-prober.js';
 import { OperationLog } from '../workload/operation-log.js';
@@ -157,7 +157,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   /** Whether the topology is complete. Until then members that know no others may decide alone. */
   isBuilt = false;
   /** The machines with corrupt files or faulty disks, whose servers may fail to start. */
-  readonly troubledMachines = new Set<string>();
+  readonly machinesWithStorageFaults = new Set<string>();
   /** Whether all faults have ended. From then on everything must work. */
   isHealed = false;
   /** Whether the clients have stopped, so that the members can reach the same offset. */
@@ -231,7 +231,7 @@ export class Scene extends EventEmitter<SceneEvents> {
   /** Records that a member could not start. That is a violation only after all faults have ended. */
   startFailed(member: SimulatedMember, problem: string): void {
     this.emit('start-failed', member, problem);
-    if (this.isHealed && !this.troubledMachines.has(member.host.name))
+    if (this.isHealed && !this.machinesWithStorageFaults.has(member.host.name))
       this.violate('recovery', `${member.name} cannot start: ${problem}`);
     else this.emit('noted', `${member.name} cannot start: ${problem}`);
   }

@@ -1,5 +1,5 @@
 /** Whether a durable group has all that it needs to find a master without an operator. */
-import { answersFor } from '../../../src/failover/durable/answer.js';
+import { hasOrHadId } from '../../../src/failover/durable/voter-status.js';
 import { allMembers, compareRecords, type GroupMember } from '../../../src/failover/durable/group-record.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
 import type { Scene } from './scene.js';
@@ -11,16 +11,16 @@ import type { Scene } from './scene.js';
 export function areAllMembersBack({ world, mode }: Scene, servers: readonly SimulatedMember[]): boolean {
   const running = servers.flatMap(({ name, dataService }) => {
     const group = dataService?.replication.group;
-    return group?.isEnabled === true && group.hasStarted ? [{ name, answer: group.answer }] : [];
+    return group?.isEnabled === true && group.hasStarted ? [{ name, answer: group.status }] : [];
   });
   const records = running.flatMap(({ answer }) => answer.record ?? []).sort((a, b) => compareRecords(b, a));
   const [latest] = records;
-  if (!mode.hasAlwaysPromised || latest === undefined) return false;
+  if (!mode.wasAlwaysGuaranteed || latest === undefined) return false;
   if (records.some(({ group }) => group !== latest.group)) return false;
   const isBack = ({ id, host, local }: GroupMember): boolean =>
     running.some(
       ({ name, answer }) =>
-        answersFor(answer, id) && [host, local?.host].some((each) => world.nameOf(each ?? '') === name),
+        hasOrHadId(answer, id) && [host, local?.host].some((each) => world.nameOf(each ?? '') === name),
     );
   return allMembers(latest).every(isBack);
 }

@@ -4,7 +4,7 @@ import type { LogLevel } from '../../../src/base/log/logger.js';
 import { worldOptionsOf } from '../plan/knobs.js';
 import { NO_GUARDS, PREFERRED_ZONE, type SentinelPlan } from '../plan/plan.js';
 import type { RunClient } from '../workload/client.js';
-import { DiscoveringClient } from '../workload/discovering-client.js';
+import { SentinelClient } from '../workload/sentinel-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
 import { OtherMasters } from '../world/other-masters.js';
 import { SimulatedProxy } from '../world/simulated-proxy.js';
@@ -95,7 +95,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
   clients(scene: Scene): RunClient[] {
     const direct = Array.from({ length: this.plan.workload.clients }, (_, index) => {
       const process = this.world.virtualWorld.createProcess(`client-${index + 1}`);
-      return new DiscoveringClient(scene, process, this.sentinelNames);
+      return new SentinelClient(scene, process, this.sentinelNames);
     });
     const { proxyClients } = this.plan;
     if (proxyClients === undefined) return direct;
@@ -154,7 +154,7 @@ export class SimulatedSentinelTopology implements SimulatedTopology {
     throw new Error('there are no slots');
   }
 
-  moveWholeSlots(): void {
+  moveSlotsAtomically(): void {
     throw new Error('there are no slots');
   }
 

@@ -64,7 +64,7 @@ export class SlotOperator {
     const { slot, replaces, ...options } = this.options;
     const { migrateTimeoutMs = DEFAULT_MIGRATE_TIMEOUT_MS, keysPerMigrate = DEFAULT_KEYS_PER_MIGRATE } =
       options;
-    this.order(source, ['CLUSTER', 'GETKEYSINSLOT', slot, keysPerMigrate], (reply) => {
+    this.sendCommand(source, ['CLUSTER', 'GETKEYSINSLOT', slot, keysPerMigrate], (reply) => {
       const keys = Array.isArray(reply) ? reply.map(String) : [];
       if (keys.length === 0) return then();
       const head = ['MIGRATE', this.world.address(target), NODE_PORT, '', 0, migrateTimeoutMs];
@@ -72,25 +72,25 @@ export class SlotOperator {
         this.onStage('keys-moved');
         this.moveKeys(source, target, then);
       };
-      const words = [...head, ...(replaces === true ? ['REPLACE'] : []), 'KEYS', ...keys];
-      this.order(source, words, moved, () => this.onStage('keys-refused'));
+      const args = [...head, ...(replaces === true ? ['REPLACE'] : []), 'KEYS', ...keys];
+      this.sendCommand(source, args, moved, () => this.onStage('keys-refused'));
     });
   }
 
-  setSlot(name: string, words: readonly string[], then: () => void = () => undefined): void {
-    this.order(name, ['CLUSTER', 'SETSLOT', this.options.slot, ...words], then);
+  setSlot(name: string, args: readonly string[], then: () => void = () => undefined): void {
+    this.sendCommand(name, ['CLUSTER', 'SETSLOT', this.options.slot, ...args], then);
   }
 
-  private order(
+  private sendCommand(
     name: string,
-    words: CommandArguments,
+    args: CommandArguments,
     then: (reply: Reply) => void,
     refused: () => void = () => undefined,
   ): void {
     const { world } = this;
     if (!world.member(name).isRunning) return;
     this.activeMs = world.nowMs;
-    world.send(name, words, (reply) => {
+    world.send(name, args, (reply) => {
       this.activeMs = -Infinity;
       if (isRefusal(reply)) refused();
       else then(reply);

@@ -13,14 +13,14 @@ export class TraceHash {
   private high = 0x050c5d1f;
   private count = 0;
   private readonly time = new Float64Array(1);
-  private readonly words = new Uint32Array(this.time.buffer);
+  private readonly timeWords = new Uint32Array(this.time.buffer);
 
   constructor(world: VirtualWorld) {
     world.onEvent = (event) => {
       this.count++;
       this.time[0] = event.timeMs;
-      this.add(this.words[0]);
-      this.add(this.words[1]);
+      this.add(this.timeWords[0]);
+      this.add(this.timeWords[1]);
       this.add(event.sequence);
       this.add(event.owner === null ? 0 : event.owner.incarnation);
     };

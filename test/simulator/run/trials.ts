@@ -12,7 +12,7 @@ import type { Scene } from './scene.js';
 import { areAllMembersBack } from './self-recovery.js';
 
 /** With fewer masters, the surviving masters are not a majority. */
-const LEAST_MASTERS = 3;
+const MIN_MASTERS = 3;
 
 /** Whether the group of this master has enough servers to go on without any one of them. */
 export function hasRedundancy(scene: Scene, master: SimulatedMember): boolean {
@@ -20,7 +20,7 @@ export function hasRedundancy(scene: Scene, master: SimulatedMember): boolean {
   const view = master.dataService?.cluster?.view;
   if (view === undefined) return true;
   const masters = [...view.nodes].filter(({ isMaster, slots }) => isMaster && slots.size > 0);
-  return masters.length >= LEAST_MASTERS && [...view.myself.replicas].length > 0;
+  return masters.length >= MIN_MASTERS && [...view.myself.replicas].length > 0;
 }
 
 /**
@@ -41,7 +41,7 @@ export function needsGoneVoter(scene: Scene, master: SimulatedMember, { kind }: 
 }
 
 /** The reason why the group would not survive a failure yet; null if it would. */
-export function findUnreadiness(scene: Scene, master: SimulatedMember): string | null {
+export function findNotReadyReason(scene: Scene, master: SimulatedMember): string | null {
   if (scene.losses?.isAnyAwaited === true) return 'a server has not recovered from its loss';
   if (isFragile(scene, master)) return `${master.name} shows durable_survives_failure:0`;
   const replicas = scene.dataServers.filter(

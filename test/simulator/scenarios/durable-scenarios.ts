@@ -63,7 +63,7 @@ export function promotionWithinLeaseScenario(seed: string): Plan {
 }
 
 /** Only the master and server-2 have the last writes. Then server-2 restarts without its data, and the master hangs. */
-export const SECOND_COPY_LOST: readonly Fault[] = [
+export const IN_SYNC_REPLICA_LOST: readonly Fault[] = [
   at(1000, 600, { kind: 'partition', left: ['server-1'], right: ['server-3'] }),
   at(1000, 0, { kind: 'cut', left: ['server-1'], right: ['server-3'] }),
   at(1500, 50, { kind: 'kill', target: 'server-2' }),
@@ -71,7 +71,7 @@ export const SECOND_COPY_LOST: readonly Fault[] = [
 ];
 
 /** A replica that is cut off from both other servers is told to become master. */
-export const LONE_CANDIDATE: readonly Fault[] = [
+export const ISOLATED_CANDIDATE: readonly Fault[] = [
   at(1000, 1500, { kind: 'partition', left: ['server-2'], right: ['server-1', 'server-3'] }),
   at(1300, 0, { kind: 'promotion', target: 'server-2' }),
 ];
@@ -105,7 +105,7 @@ export const NEWCOMER_ELECTED: readonly Fault[] = [
 ];
 
 /** A replica joins a master that is cut off from all members of its group. */
-export const STRANGER_JOINS: readonly Fault[] = [
+export const NEW_REPLICA_JOINS_ISOLATED_MASTER: readonly Fault[] = [
   at(1000, 5000, {
     kind: 'partition',
     left: ['server-1', 'server-4'],

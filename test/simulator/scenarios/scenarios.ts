@@ -181,7 +181,7 @@ export const LATE_MOVE: readonly Fault[] = [
  * In a cluster scenario: a slot migrates atomically from m1 to m2 over a link with a latency of 100 ms. m2 takes ownership at about 4100
  * ms, and m1 learns of it 100 ms later.
  */
-export const WHOLE_MOVE: readonly Fault[] = [
+export const ATOMIC_MOVE: readonly Fault[] = [
   at(1000, 7000, { kind: 'slow-link', left: ['m1'], right: ['m2'], minMs: 100, maxMs: 100 }),
   at(3000, 0, { kind: 'whole-slot-move', slot: MOVED_SLOT, count: 1, target: 'm2' }),
 ];
@@ -456,7 +456,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'the target of whole slots dies when it has just taken them',
     story:
       'The source has granted the slots, and the target has taken them. The target dies before the source learns of it. The replica of the target must have the slots in the end, with all keys.',
-    plan: clusterScenario('taken-and-dead', [...WHOLE_MOVE, at(4130, 8000, { kind: 'kill', target: 'm2' })]),
+    plan: clusterScenario('taken-and-dead', [...ATOMIC_MOVE, at(4130, 8000, { kind: 'kill', target: 'm2' })]),
   },
   {
     name: 'a node restarts without resetting the links of the others',

@@ -1,5 +1,5 @@
 /** Explicit plans for `vedette serve`. node-1 is the first master. A member whose fault has no end never returns. */
-import { FOR_GOOD, type Fault, type FaultDetail } from '../faults/fault.js';
+import { PERMANENT, type Fault, type FaultDetail } from '../faults/fault.js';
 import type { PlannedMembers, ServedPlan } from '../plan/plan.js';
 import { at } from './scenarios.js';
 
@@ -22,7 +22,7 @@ export function servedScenario(
     acceptsLoss: true,
     ...members,
   };
-  const endsMs = faults.map(({ atMs, forMs }) => atMs + (forMs === FOR_GOOD ? 0 : forMs));
+  const endsMs = faults.map(({ atMs, forMs }) => atMs + (forMs === PERMANENT ? 0 : forMs));
   return {
     kind: 'serve',
     seed,
@@ -56,7 +56,7 @@ const cutOff = (target: string, ...from: string[]): FaultDetail => ({
   left: [target],
   right: from,
 });
-const gone = (detail: FaultDetail, atMs = FIRST_MS): Fault => at(atMs, FOR_GOOD, detail);
+const gone = (detail: FaultDetail, atMs = FIRST_MS): Fault => at(atMs, PERMANENT, detail);
 const back = (detail: FaultDetail, atMs = FIRST_MS): Fault => at(atMs, RESTART_MS, detail);
 const serves = (...faults: Fault[]): ServedScenario => ({ faults, result: 'serves' });
 const waits = (...faults: Fault[]): ServedScenario => ({ faults, result: 'waits' });

@@ -17,13 +17,13 @@ export interface ClientMistake {
   /** The clients have got their replies. */
   readonly isOver: () => boolean;
   /** Describes the guarantee that was violated; null if none was. */
-  readonly findBreach: () => string | null;
+  readonly findViolation: () => string | null;
   /** The clients leave. */
   readonly fix: () => void;
 }
 
 /** @param host the member that the clients use */
-type Make = (world: ServedWorld, host: string) => ClientMistake;
+type MistakeFactory = (world: ServedWorld, host: string) => ClientMistake;
 
 export const CLIENT_MISTAKES = {
   'endless script': harmful(['EVAL', `redis.call('KEYS', '${ENDLESS}')`, '0'], 1, "'eval'", RETRIES),
@@ -34,8 +34,8 @@ export const CLIENT_MISTAKES = {
     null,
   ),
   'fatal command': harmful(['KEYS', 'fatal'], 2, null),
-  'all connections': takeAllConnections,
-} satisfies Record<string, Make>;
+  'all connections': exhaustConnections,
+} satisfies Record<string, MistakeFactory>;
 
 export type ClientMistakeName = keyof typeof CLIENT_MISTAKES;
 
@@ -47,37 +47,42 @@ export function isClientMistake(name: string): name is ClientMistakeName {
  * A client that sends a harmful command through the member's proxy.
  * @param maxServers the number of servers that the command may stall or kill
  */
-function harmful(words: readonly string[], mostServers: number, cause: string | null, retries = 0): Make {
+function harmful(
+  args: readonly string[],
+  maxServers: number,
+  cause: string | null,
+  retries = 0,
+): MistakeFactory {
   return (world, host) => {
     const hurt: string[] = [];
     const cures = [...world.machines.keys()].flatMap((each) => {
       const server = world.serverOf(each)?.server;
-      const crash = (): void => world.killPart(each, 'server');
+      const crash = (): void => world.killComponent(each, 'server');
       return server === undefined ? [] : makeHarmful(server, 'keys', crash, () => hurt.push(each));
     });
     const connection = connect(world, host, CLIENT_PORT);
     let outcome: string | null = null;
     const send = (retriesLeft: number): void =>
-      connection.ask(words, (error, reply) => {
+      connection.ask(args, (error, reply) => {
         const result = error?.message ?? (reply instanceof ReplyError ? reply.code : 'a result');
         if (result === 'STALLED' && retriesLeft > 0) send(retriesLeft - 1);
         else outcome = result;
       });
     send(retries);
-    const findBreach = (): string | null => {
-      if (hurt.length > mostServers) return `it has cost the servers of ${hurt.join(', ')}`;
+    const findViolation = (): string | null => {
+      if (hurt.length > maxServers) return `it has cost the servers of ${hurt.join(', ')}`;
       return outcome === 'STALLED' ? null : `its client has got ${outcome ?? 'no reply'}`;
     };
     const fix = (): void => {
       connection.close();
       for (const cure of cures) cure();
     };
-    return { cause, isOver: () => outcome !== null, findBreach, fix };
+    return { cause, isOver: () => outcome !== null, findViolation, fix };
   };
 }
 
 /** Clients exhaust a server's connections. Then the server of another member restarts, and needs a connection too. */
-function takeAllConnections(world: ServedWorld, host: string): ClientMistake {
+function exhaustConnections(world: ServedWorld, host: string): ClientMistake {
   const { server } = world.serverOf(host)!;
   const { maxclients } = server.config.values;
   // A lower limit stands for the thousands of clients that were there before.
@@ -90,11 +95,11 @@ function takeAllConnections(world: ServedWorld, host: string): ClientMistake {
   world.until(() => replies.length === connections.length, 5000);
   const { members } = world.machine(host).options;
   const restarted = members.findLast((each) => each !== host && !world.masters.includes(each))!;
-  world.killPart(restarted, 'server');
+  world.killComponent(restarted, 'server');
   return {
     cause: 'maxclients',
     isOver: () => world.serverOf(restarted)?.replication.role?.link.isUp === true,
-    findBreach: () => (replies.includes(false) ? null : 'no client was refused'),
+    findViolation: () => (replies.includes(false) ? null : 'no client was refused'),
     fix() {
       for (const connection of connections) connection.close();
       server.config.assign('maxclients', maxclients);

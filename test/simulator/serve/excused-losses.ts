@@ -19,7 +19,7 @@ type Loss = 'awaited' | 'power' | 'disk';
 export class ExcusedLosses {
   private readonly accepted = new Set<Write>();
   /** The writes that enough servers may have lost, and that no other server holds. */
-  private readonly endangered = new Set<Write>();
+  private readonly atRisk = new Set<Write>();
   private readonly losses = new Map<Write, Map<WatchedMachine, Loss>>();
 
   constructor(private readonly scene: Scene) {}
@@ -28,12 +28,12 @@ export class ExcusedLosses {
     if (this.accepted.has(write)) return 'accept-loss';
     const losses = [...(this.losses.get(write)?.values() ?? [])];
     // Lost disks alone excuse nothing, because the group must then wait for the operator.
-    const isExcused = this.endangered.has(write) && losses.includes('power') && !losses.includes('awaited');
+    const isExcused = this.atRisk.has(write) && losses.includes('power') && !losses.includes('awaited');
     return isExcused ? 'power failure with everysec' : null;
   }
 
   /** Called before the machine loses its unsynced data. */
-  notePowerLoss(machine: WatchedMachine, group: readonly WatchedMachine[]): void {
+  recordPowerLoss(machine: WatchedMachine, group: readonly WatchedMachine[]): void {
     const { nowMs, writes } = this.scene;
     const { syncedUntilMs } = machine;
     machine.lostPowerMs = nowMs;
@@ -42,10 +42,10 @@ export class ExcusedLosses {
       ({ lostPowerMs, state }) => lostPowerMs >= syncedUntilMs || state === 'empty',
     );
     if (mayHaveConfirmed(together, group)) this.allowLoss('power failure with everysec');
-    this.add(machine, unsynced, machine.surelyCounts ? 'awaited' : 'power', group);
+    this.add(machine, unsynced, machine.isCertainlyInSync ? 'awaited' : 'power', group);
   }
 
-  noteDiskLoss(machine: WatchedMachine, group: readonly WatchedMachine[]): void {
+  recordDiskLoss(machine: WatchedMachine, group: readonly WatchedMachine[]): void {
     const doubted = group.filter((each) => each === machine || each.state !== 'whole');
     const hasUnsure = doubted.some((each) => each !== machine && each.state === 'unsure');
     if (hasUnsure && mayHaveConfirmed(doubted, group)) this.allowLoss('power failure with everysec');
@@ -53,13 +53,13 @@ export class ExcusedLosses {
   }
 
   /** The machine's server has loaded its data, so it shows what is lost. */
-  noteReturn(machine: WatchedMachine): void {
+  recordReturn(machine: WatchedMachine): void {
     for (const [write, losses] of this.losses) {
       if (losses.get(machine) !== 'awaited') continue;
       losses.set(machine, 'power');
       if (!machine.has(write)) continue;
       losses.delete(machine);
-      this.endangered.delete(write);
+      this.atRisk.delete(write);
     }
   }
 
@@ -76,13 +76,13 @@ export class ExcusedLosses {
     loss: Loss,
     group: readonly WatchedMachine[],
   ): void {
-    const keepers = group.filter((each) => each.state === 'whole' && each.surelyCounts);
+    const holders = group.filter((each) => each.state === 'whole' && each.isCertainlyInSync);
     for (const write of writes.filter((each) => machine.hasHad(each))) {
       const losses = this.losses.get(write) ?? new Map<WatchedMachine, Loss>();
       const isLostAlready = losses.get(machine) === 'power' && !machine.has(write);
       if (!isLostAlready) this.losses.set(write, losses.set(machine, loss));
-      const isKept = keepers.some((keeper) => !losses.has(keeper) && keeper.has(write));
-      if (!isKept && mayHaveConfirmed([...losses.keys()], group)) this.endangered.add(write);
+      const isKept = holders.some((holder) => !losses.has(holder) && holder.has(write));
+      if (!isKept && mayHaveConfirmed([...losses.keys()], group)) this.atRisk.add(write);
     }
   }
 
@@ -98,5 +98,5 @@ export class ExcusedLosses {
 /** Whether these servers can have acknowledged a write without any other server. */
 function mayHaveConfirmed(copies: readonly WatchedMachine[], group: readonly WatchedMachine[]): boolean {
   if (!group.some(({ isWitness }) => isWitness)) return copies.length > acknowledgementsOf(group);
-  return group.every((each) => each.isWitness || copies.includes(each) || !each.surelyCounts);
+  return group.every((each) => each.isWitness || copies.includes(each) || !each.isCertainlyInSync);
 }

@@ -5,9 +5,9 @@ import { addressOf, parseMemberName } from '../../../src/member/model/member-lis
 import { chargeCosts, costlyKey } from '../faults/command-costs.js';
 import type { ServedWorld } from './served-world.js';
 
-type Words = readonly string[];
+type Args = readonly string[];
 /** Gives the pipeline of each client. All of them together keep the master busy for this time. */
-type Shape = (totalMs: number) => Words[][];
+type Shape = (totalMs: number) => Args[][];
 
 /** The hash tag of all keys of a load. */
 export const LOAD_TAG = 'load';
@@ -16,9 +16,9 @@ const SHORT_MS = 100;
 const SCRIPT =
   "for i = 1, ARGV[1] do redis.call('INCR', KEYS[2]) redis.call('LRANGE', KEYS[1], 0, 0) for j = 1, 20000 do end end";
 
-const read = (costMs: number): Words => ['LRANGE', costlyKey(LOAD_TAG, Math.round(costMs)), '0', '0'];
+const read = (costMs: number): Args => ['LRANGE', costlyKey(LOAD_TAG, Math.round(costMs)), '0', '0'];
 /** A write uses a different key than any read, because reads need another value type. */
-const write = (costMs: number): Words => ['MSET', costlyKey(LOAD_TAG, Math.round(costMs) + 0.5), 'value'];
+const write = (costMs: number): Args => ['MSET', costlyKey(LOAD_TAG, Math.round(costMs) + 0.5), 'value'];
 const repeated = <Item>(totalMs: number, item: Item): Item[] =>
   Array.from({ length: totalMs / SHORT_MS }, () => item);
 
@@ -42,7 +42,7 @@ export function isFiniteLoad(name: string): name is FiniteLoadName {
 }
 
 export class FiniteLoad {
-  private unanswered = 0;
+  private pendingReplies = 0;
   private readonly errors: string[] = [];
   private readonly connections: ClientConnection[];
   private readonly refunds: (() => void)[];
@@ -68,13 +68,13 @@ export class FiniteLoad {
         password: passwords[0],
         connectTimeoutMs: 10 * totalMs,
       });
-      for (const words of pipeline) this.send(connection, words);
+      for (const args of pipeline) this.send(connection, args);
       return connection;
     });
   }
 
   get isOver(): boolean {
-    return this.unanswered === 0;
+    return this.pendingReplies === 0;
   }
 
   /** Null unless the load has caused an election, a restart, a full resynchronization or an error. */
@@ -97,12 +97,12 @@ export class FiniteLoad {
     return this.world.masters.map(describe).join(', ');
   }
 
-  private send(connection: ClientConnection, words: Words): void {
-    this.unanswered++;
-    connection.ask(words, (error, reply) => {
-      this.unanswered--;
+  private send(connection: ClientConnection, args: Args): void {
+    this.pendingReplies++;
+    connection.ask(args, (error, reply) => {
+      this.pendingReplies--;
       const failure = error ?? (reply instanceof ReplyError ? reply : null);
-      if (failure !== null) this.errors.push(`${words[0]} has failed: ${failure.message}`);
+      if (failure !== null) this.errors.push(`${args[0]} has failed: ${failure.message}`);
     });
   }
 }

@@ -4,7 +4,7 @@ import { addressOf, parseMemberName } from '../../../src/member/model/member-lis
 import type { Undo } from '../faults/fault.js';
 import type { ServedWorld } from './served-world.js';
 
-const LARGEST_PACKET_BYTES = 1400;
+const MAX_PACKET_BYTES = 1400;
 const LOSS = 0.08;
 /** Shorter than the silence after which a machine counts as dead. */
 const FLAP_DOWN_MS = 250;
@@ -22,11 +22,11 @@ export const LINK_FAULTS = {
   'flapping link': { limitMs: 30_000, flaps: true, impairments: (host) => [{ to: host }, { from: host }] },
   'large inbound packets dropped': {
     limitMs: 4000,
-    impairments: (to) => [{ to, largerThanBytes: LARGEST_PACKET_BYTES }],
+    impairments: (to) => [{ to, largerThanBytes: MAX_PACKET_BYTES }],
   },
   'large outbound packets dropped': {
     limitMs: 4000,
-    impairments: (from) => [{ from, largerThanBytes: LARGEST_PACKET_BYTES }],
+    impairments: (from) => [{ from, largerThanBytes: MAX_PACKET_BYTES }],
   },
   // Without acknowledgements TCP sends nothing on these connections either. Those that the host opens still work.
   'port blocked inbound': {

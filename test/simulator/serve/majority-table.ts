@@ -5,13 +5,13 @@ export interface MemberFacts {
   readonly isWitness: boolean;
   /**
    * `unsure`: the member may have lost writes that it had confirmed, by a power failure or a failing disk. `empty`: it has lost its disk.
-   * Kills and graceful shutdowns leave it `whole` (intact).
+   * Kills and graceful shutdowns leave it `intact` (intact).
    */
   readonly state: 'whole' | 'unsure' | 'empty';
   /** The group has served for some seconds without this member, which has not been back since. */
   readonly isLeftOut: boolean;
   /** No other server has had a chance to continue without this member since it was last seen to keep up. */
-  readonly surelyCounts: boolean;
+  readonly isCertainlyInSync: boolean;
 }
 
 /** How many replicas confirm a write while all servers work. */
@@ -27,15 +27,16 @@ export function mustServeApart(members: readonly MemberFacts[]): boolean {
 /** @param present members that run with working disks, and reach each other */
 export function mustServe(members: readonly MemberFacts[], present: readonly MemberFacts[]): boolean {
   const voters = present.filter(({ state }) => state !== 'empty');
-  const whole = present.filter(({ state, isWitness }) => state === 'whole' && !isWitness);
+  const intact = present.filter(({ state, isWitness }) => state === 'whole' && !isWitness);
   // Two members need each other, and each has every write.
-  if (members.length === 2) return present.length === 2 && (voters.length === 2 || whole.length > 0);
+  if (members.length === 2) return present.length === 2 && (voters.length === 2 || intact.length > 0);
   if (2 * voters.length <= members.length) return false;
   const counted = members.filter(({ isWitness, isLeftOut }) => !isWitness && !isLeftOut);
   // Waiting gains nothing when every in-sync server is present.
   if (counted.every((copy) => voters.includes(copy))) return true;
   // In a group with a witness, one server may have continued alone.
-  if (members.some(({ isWitness }) => isWitness)) return whole.some(({ surelyCounts }) => surelyCounts);
+  if (members.some(({ isWitness }) => isWitness))
+    return intact.some(({ isCertainlyInSync }) => isCertainlyInSync);
   // Every set of servers that can have confirmed a write must include an intact server that is present.
-  return counted.filter((copy) => !whole.includes(copy)).length <= acknowledgementsOf(members);
+  return counted.filter((copy) => !intact.includes(copy)).length <= acknowledgementsOf(members);
 }

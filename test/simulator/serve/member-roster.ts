@@ -40,11 +40,11 @@ export class MemberRoster {
   }
 
   get password(): string {
-    return this.world.parts.clientPassword ?? PASSWORD;
+    return this.world.components.clientPassword ?? PASSWORD;
   }
 
   set password(password: string) {
-    this.world.parts.clientPassword = password;
+    this.world.components.clientPassword = password;
   }
 
   /** How many more machines the careless operator has. */

@@ -1,5 +1,5 @@
 /** Reads what the members of `vedette serve` have stored about their group. */
-import type { MemberState } from '../../../src/member/directory/folder.js';
+import type { MemberState } from '../../../src/member/directory/member-directory.js';
 import { DIRECTORY, type ServedWorld } from './served-world.js';
 
 /** The stored member states, by machine. Machines whose file is missing or corrupt are omitted. */

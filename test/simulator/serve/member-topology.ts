@@ -9,7 +9,7 @@ import type { ServedPlan } from '../plan/plan.js';
 import { PROXY } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
 import type { SimulatedTopology } from '../run/topology.js';
-import { AdministeringClient } from '../workload/administering-client.js';
+import { AdminClient } from '../workload/admin-client.js';
 import type { RunClient } from '../workload/client.js';
 import { LocalClient } from '../workload/local-client.js';
 import { ProxyClients } from '../workload/proxy-clients.js';
@@ -37,7 +37,7 @@ export abstract class MemberTopology implements SimulatedTopology {
   ) {
     const { splitsChunks } = plan;
     this.served = new ServedWorld(worldOptionsOf(plan), logLevel);
-    this.world = this.served.parts;
+    this.world = this.served.components;
     this.world.virtualWorld.network.splitChunks = splitsChunks;
     this.roster = new MemberRoster(this.served, plan);
   }
@@ -79,7 +79,7 @@ export abstract class MemberTopology implements SimulatedTopology {
     throw new Error('the slots of members follow their layout');
   }
 
-  moveWholeSlots(): void {
+  moveSlotsAtomically(): void {
     throw new Error('the slots of members follow their layout');
   }
 
@@ -125,10 +125,10 @@ export abstract class MemberTopology implements SimulatedTopology {
     const direct: RunClient[] = [];
     if (changeEveryMs !== undefined) {
       const process = this.world.virtualWorld.createProcess('administrator');
-      direct.push(new AdministeringClient(scene, process, () => roster.members, changeEveryMs));
+      direct.push(new AdminClient(scene, process, () => roster.members, changeEveryMs));
     }
     if (proxyClients === undefined) return direct;
-    const front = this.served.startFront(PROXY, roster.optionsOf(PROXY), {
+    const front = this.served.startSidecarProxy(PROXY, roster.optionsOf(PROXY), {
       passwords: () => [roster.password],
       proxy: { maxTotalBytes: this.world.virtualWorld.knobs.proxyTotalBytes, splitCommands: true },
     });
@@ -148,7 +148,7 @@ export abstract class MemberTopology implements SimulatedTopology {
     // A witness has no proxy.
     const copies = group.machines.filter(({ isWitness }) => !isWitness);
     group.localClients = copies.map(({ name }) => new LocalClient(served, name));
-    group.onLook.push(() => {
+    group.onPoll.push(() => {
       if (!scene.isHealed) for (const client of group.localClients) client.write();
     });
   }

@@ -1,21 +1,21 @@
 /** Operator mistakes and disk faults at one member of a healthy group. None may affect the other members. */
 import type { DiskOperation } from '../../../src/base/platform/virtual/index.js';
-import { DAMAGED_FILES, damageFiles, readFiles, writeFiles } from './damage.js';
+import { CORRUPTIBLE_FILES, corruptFiles, readFiles, writeFiles } from './file-corruption.js';
 import type { ServedOptions, ServedWorld } from './served-world.js';
 import { divergeAndRepair } from './divergence.js';
 
 const STOP_MS = 30_000;
 
-export interface MadeMistake {
+export interface AppliedMistake {
   /** The machines that must not be ready and must report why, and the title of their error. Null if the member repairs itself. */
-  readonly trouble: { readonly hosts: readonly string[]; readonly title: string } | null;
+  readonly expectedError: { readonly hosts: readonly string[]; readonly title: string } | null;
   /** The machines outside the group that have been started. */
   readonly outsiders: readonly string[];
   /** Applies the fix that the error recommends. */
   readonly fix: () => void;
 }
 
-type Make = (world: ServedWorld, victim: string) => MadeMistake;
+type MistakeFactory = (world: ServedWorld, victim: string) => AppliedMistake;
 
 export const MISTAKES = {
   'copied folders': (world, victim) => {
@@ -49,28 +49,28 @@ export const MISTAKES = {
     };
     restart({ members: [victim], witnesses: [], isCluster: false });
     return {
-      trouble: { hosts: [victim], title: 'A member has the wrong member list' },
+      expectedError: { hosts: [victim], title: 'A member has the wrong member list' },
       outsiders: [],
       fix: () => restart({}),
     };
   },
-  'damaged log': damage(DAMAGED_FILES.log),
-  'damaged snapshot': damage(DAMAGED_FILES.snapshot),
-  'damaged manifest': damage(DAMAGED_FILES.manifest),
-  'damaged vote': damage(DAMAGED_FILES.vote),
-  'damaged state': damage(DAMAGED_FILES.state),
-  'damaged configuration': damage(DAMAGED_FILES.configuration),
+  'damaged log': corrupt(CORRUPTIBLE_FILES.log),
+  'damaged snapshot': corrupt(CORRUPTIBLE_FILES.snapshot),
+  'damaged manifest': corrupt(CORRUPTIBLE_FILES.manifest),
+  'damaged vote': corrupt(CORRUPTIBLE_FILES.vote),
+  'damaged state': corrupt(CORRUPTIBLE_FILES.state),
+  'damaged configuration': corrupt(CORRUPTIBLE_FILES.configuration),
   'flipped bit in memory': (world, victim) => {
     divergeAndRepair(world, victim);
-    return { trouble: null, outsiders: [], fix: () => undefined };
+    return { expectedError: null, outsiders: [], fix: () => undefined };
   },
   'full disk': failDisk('ENOSPC', ['write']),
   'read-only disk': failDisk('EROFS', ['write', 'rename', 'unlink', 'mkdir']),
-} satisfies Record<string, Make>;
+} satisfies Record<string, MistakeFactory>;
 
 export type MistakeName = keyof typeof MISTAKES;
 
-export function copyFolder(world: ServedWorld, from: string, to: string): void {
+export function copyDirectory(world: ServedWorld, from: string, to: string): void {
   writeFiles(world, to, readFiles(world, from, /./));
 }
 
@@ -80,34 +80,34 @@ function outsiderFor(world: ServedWorld, host: string): string {
 
 function startCopy(world: ServedWorld, host: string, copy: string, change: Partial<ServedOptions>): void {
   const { options, passwords } = world.machine(host);
-  copyFolder(world, host, copy);
+  copyDirectory(world, host, copy);
   world.start(copy, { ...options, ...change }, passwords);
 }
 
-function withOutsiders(world: ServedWorld, hosts: readonly string[], title: string): MadeMistake {
+function withOutsiders(world: ServedWorld, hosts: readonly string[], title: string): AppliedMistake {
   const fix = (): void => {
     for (const host of hosts) {
       world.loseDisk(host);
       world.machines.delete(host);
     }
   };
-  return { trouble: { hosts, title }, outsiders: hosts, fix };
+  return { expectedError: { hosts, title }, outsiders: hosts, fix };
 }
 
-function damage(pattern: RegExp): Make {
+function corrupt(pattern: RegExp): MistakeFactory {
   return (world, victim) => {
     world.kill(victim);
-    damageFiles(world, victim, pattern);
+    corruptFiles(world, victim, pattern);
     world.start(victim);
-    return { trouble: null, outsiders: [], fix: () => undefined };
+    return { expectedError: null, outsiders: [], fix: () => undefined };
   };
 }
 
-function failDisk(code: string, operations: readonly DiskOperation[]): Make {
+function failDisk(code: string, operations: readonly DiskOperation[]): MistakeFactory {
   return (world, victim) => {
     const { faults } = world.virtualWorld.host(victim).disk;
     const removals = operations.map((operation) => faults.add({ operation, code }));
-    const trouble = { hosts: [victim], title: 'A member has a full or failing disk' };
-    return { trouble, outsiders: [], fix: () => removals.forEach((remove) => remove()) };
+    const expectedError = { hosts: [victim], title: 'A member has a full or failing disk' };
+    return { expectedError, outsiders: [], fix: () => removals.forEach((remove) => remove()) };
   };
 }

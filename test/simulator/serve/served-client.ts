@@ -12,7 +12,7 @@ import { PASSWORD, type ServedWorld } from './served-world.js';
 
 const THINK_MS = 50;
 /** A frozen machine never responds, so the client needs a timeout. */
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const CONNECT_MS = 500;
 
 export class ServedClient {
@@ -21,11 +21,11 @@ export class ServedClient {
   /** Error replies, and commands that lost their connection. */
   readonly errors: string[] = [];
   /** The longest time from a command to its reply. The owner may reset it. */
-  longestPauseMs = 0;
+  maxPauseMs = 0;
   password = PASSWORD;
   thinkMs = THINK_MS;
   /** The reply timeout for later connections. */
-  patienceMs = PATIENCE_MS;
+  timeoutMs = TIMEOUT_MS;
   private readonly process: VirtualProcess;
   private connection: ClientConnection | null = null;
   private timer: Timer | null = null;
@@ -62,7 +62,7 @@ export class ServedClient {
     const number = ++this.sent;
     const sentAtMs = world.nowMs;
     connection.ask(['RPUSH', this.key, String(number)], (error, reply) => {
-      this.longestPauseMs = Math.max(this.longestPauseMs, world.nowMs - sentAtMs);
+      this.maxPauseMs = Math.max(this.maxPauseMs, world.nowMs - sentAtMs);
       const owner =
         reply instanceof ReplyError && reply.code === 'MOVED'
           ? parseAddress(reply.message.split(' ')[2])
@@ -77,7 +77,7 @@ export class ServedClient {
 
   private connect(address: HostAndPort): void {
     this.connection?.close();
-    const options = { address, callTimeoutMs: this.patienceMs, connectTimeoutMs: CONNECT_MS };
+    const options = { address, callTimeoutMs: this.timeoutMs, connectTimeoutMs: CONNECT_MS };
     const connection = new ClientConnection(this.process, options);
     this.connection = connection;
     connection.ask(['AUTH', this.password], (_error, reply) => {

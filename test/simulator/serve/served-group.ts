@@ -14,7 +14,7 @@ import type { ServedWorld } from './served-world.js';
 import { WatchedMachine } from './watched-machine.js';
 
 /** A longer gap between two writes means that the group has not served continuously. */
-const LONGEST_GAP_MS = 1500;
+const MAX_GAP_MS = 1500;
 
 export class ServedGroup extends ServedMachines {
   readonly losses: ExcusedLosses;
@@ -35,15 +35,15 @@ export class ServedGroup extends ServedMachines {
     this.awayMs = 2 * plan.downAfterMs + 1000;
     const group = groupMachinesOf(plan);
     this.watch(group, machinesOf(plan).slice(group.length), witnessesOf(plan));
-    scene.on('acknowledged', (write) => this.noteService(write));
+    scene.on('acknowledged', (write) => this.recordAcknowledgedWrite(write));
     scene.on('composed', ({ name }) => {
       this.follow();
       const machine = this.machineOf(name);
-      if (machine !== undefined) machine.hasStoppedInOrder = false;
+      if (machine !== undefined) machine.hasStoppedGracefully = false;
     });
     scene.on('started', ({ name }) => {
       const machine = this.machineOf(name);
-      if (machine !== undefined) this.losses.noteReturn(machine);
+      if (machine !== undefined) this.losses.recordReturn(machine);
     });
     scene.on('ending', ({ name, host }, how) => {
       this.follow();
@@ -52,7 +52,7 @@ export class ServedGroup extends ServedMachines {
       if (machine === undefined) return;
       machine.knowsAddresses = false;
       if (name !== machine.name) return;
-      machine.hasStoppedInOrder = how === 'shutdown' && machine.hasServer && machine.diskFaults === 0;
+      machine.hasStoppedGracefully = how === 'shutdown' && machine.hasServer && machine.diskFaults === 0;
       machine.syncingSinceMs = null;
       machine.remember(scene.writes.all);
     });
@@ -72,30 +72,30 @@ export class ServedGroup extends ServedMachines {
       new WatchedMachine(this.world, name, witnesses.includes(name));
     this.group = group.map(watched);
     this.bystanders = bystanders.map(watched);
-    this.noteChange();
+    this.recordChange();
   }
 
-  override noteChange(): void {
-    super.noteChange();
+  override recordChange(): void {
+    super.recordChange();
     this.service = null;
   }
 
-  notePowerLoss(machine: WatchedMachine): void {
+  recordPowerLoss(machine: WatchedMachine): void {
     if (!machine.hasServer) this.scene.emit('files-lost', machine.name, 'unsynced');
-    if (machine.isWitness || machine.hasStoppedInOrder || this.plan.persistence === 'aof-always') return;
-    if (this.group.includes(machine)) this.losses.notePowerLoss(machine, this.group);
-    machine.doubt();
+    if (machine.isWitness || machine.hasStoppedGracefully || this.plan.persistence === 'aof-always') return;
+    if (this.group.includes(machine)) this.losses.recordPowerLoss(machine, this.group);
+    machine.markUnsure();
   }
 
-  noteDiskLoss(machine: WatchedMachine): void {
+  recordDiskLoss(machine: WatchedMachine): void {
     this.scene.emit('files-lost', machine.name, 'all');
-    if (!machine.isWitness) this.losses.noteDiskLoss(machine, this.group);
+    if (!machine.isWitness) this.losses.recordDiskLoss(machine, this.group);
     machine.empty();
   }
 
   /** The operator goes on with the members that this one reaches, and gives up the others. */
-  noteAcceptedLoss(name: string): void {
-    this.noteChange();
+  recordAcceptedLoss(name: string): void {
+    this.recordChange();
     const present = this.group.filter((each) => each.isUp && this.areLinked(each.name, name));
     this.losses.accept(present);
     for (const machine of this.group) if (!present.includes(machine)) machine.empty();
@@ -134,8 +134,8 @@ export class ServedGroup extends ServedMachines {
 
   describe(): string {
     const lines = [...this.world.machines].map(([name, { member, failure }]) => {
-      const { state, isLeftOut, surelyCounts } = this.machineOf(name) ?? {};
-      const facts = `${name} (${state}${isLeftOut ? ', left out' : surelyCounts ? ', counts' : ''})`;
+      const { state, isLeftOut, isCertainlyInSync } = this.machineOf(name) ?? {};
+      const facts = `${name} (${state}${isLeftOut ? ', left out' : isCertainlyInSync ? ', counts' : ''})`;
       if (!this.world.isRunning(name)) return `${facts} does not run ${failure?.message ?? ''}`;
       const { isReady, servers, sentinel, typedNotes } = member!.report;
       return `${facts} ${JSON.stringify({ isReady, servers, sentinel, typedNotes })}`;
@@ -170,21 +170,24 @@ export class ServedGroup extends ServedMachines {
     const hasWitness = copies.length < this.group.length;
     for (const machine of copies) {
       const works = machine.isUp && machine.hasServer;
-      const others = copies.filter((other) => other !== machine && this.mayGoOn(other));
+      const others = copies.filter((other) => other !== machine && this.mayContinueAlone(other));
       const isHeardBy = ({ name }: WatchedMachine): boolean =>
         works && this.slowLinks === 0 && this.areLinked(name, machine.name);
       if (hasWitness && this.isMaster(machine) && !copies.every(isHeardBy)) machine.mayBeReplaced = true;
-      if (others.some((other) => machine.mayBeReplaced || !isHeardBy(other))) machine.surelyCounts = false;
+      if (others.some((other) => machine.mayBeReplaced || !isHeardBy(other)))
+        machine.isCertainlyInSync = false;
       if (!this.isAway(machine)) machine.isLeftOut = false;
       machine.followSyncs(works);
     }
   }
 
   /** Whether this server is a master that can ask another voter for permission to continue without a member. */
-  private mayGoOn(copy: WatchedMachine): boolean {
+  private mayContinueAlone(copy: WatchedMachine): boolean {
     const isAsked = ({ name }: WatchedMachine): boolean =>
       name !== copy.name && this.world.isRunning(name) && this.reaches(copy.name, name);
-    return this.isMaster(copy) && !this.world.parts.member(copy.name).isPaused && this.group.some(isAsked);
+    return (
+      this.isMaster(copy) && !this.world.components.member(copy.name).isPaused && this.group.some(isAsked)
+    );
   }
 
   private isMaster({ name, hasServer }: WatchedMachine): boolean {
@@ -197,11 +200,11 @@ export class ServedGroup extends ServedMachines {
     return !this.world.isRunning(machine.name) || this.group.every(isCutOff);
   }
 
-  private noteService(write: Write): void {
+  private recordAcknowledgedWrite(write: Write): void {
     const { nowMs } = this.scene;
     if (write.sentMs < this.changedMs || this.slowLinks > 0) return;
     this.follow();
-    if (this.service === null || nowMs - this.service.last.acknowledgedMs! > LONGEST_GAP_MS) {
+    if (this.service === null || nowMs - this.service.last.acknowledgedMs! > MAX_GAP_MS) {
       this.service = { sinceMs: nowMs, last: write };
       for (const machine of this.group) machine.keepingUpSinceMs = null;
     }
@@ -226,7 +229,7 @@ export class ServedGroup extends ServedMachines {
       machine.keepingUpSinceMs ??= nowMs;
       if (nowMs - machine.keepingUpSinceMs < KEEPING_UP_MS) continue;
       machine.state = 'whole';
-      machine.surelyCounts = true;
+      machine.isCertainlyInSync = true;
       machine.mayBeReplaced = false;
       machine.knowsAddresses ||= this.nameOutages === 0 && this.group.every(({ isUp }) => isUp);
     }

@@ -4,12 +4,19 @@ import type { Fault, Undo } from '../faults/fault.js';
 import { Injection, type Operators } from '../faults/injection.js';
 import { PROXY } from '../plan/server-names.js';
 import type { Scene } from '../run/scene.js';
-import { DAMAGED_FILES, damageFiles, readFiles, writeFiles, type DamagedFile, type Harm } from './damage.js';
+import {
+  CORRUPTIBLE_FILES,
+  corruptFiles,
+  readFiles,
+  writeFiles,
+  type CorruptibleFile,
+  type CorruptionKind,
+} from './file-corruption.js';
 import type { ServedMachines } from './served-machines.js';
 import { processName, type ServedWorld } from './served-world.js';
 import type { WatchedMachine } from './watched-machine.js';
 
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** A service manager restarts a member this long after it has exited by itself. */
 const RESTART_MS = 1000;
 /** A member ends within this time after SIGTERM, unless another fault holds it up. */
@@ -37,7 +44,7 @@ export class ServedInjection extends Injection {
   ) {
     super(scene, operators);
     this.world = group.world;
-    this.look();
+    this.supervise();
   }
 
   /** Members need no operator to start their components or to find their master. */
@@ -57,12 +64,12 @@ export class ServedInjection extends Injection {
   protected override startAll(): void {}
 
   protected override inject(fault: Fault): Undo | null {
-    this.group.noteChange();
+    this.group.recordChange();
     const undo = this.injectServed(fault);
     if (undo === null) return null;
     this.scene.emit('counted', `faults: ${fault.kind}`);
     return () => {
-      this.group.noteChange();
+      this.group.recordChange();
       undo();
     };
   }
@@ -73,10 +80,10 @@ export class ServedInjection extends Injection {
       case 'kill':
         return this.onRunning(fault.target, ({ name }) => this.keepDown(name, () => world.kill(name)));
       case 'shutdown':
-        return this.onRunning(fault.target, (machine) => this.stopInOrder(machine, nothing));
+        return this.onRunning(fault.target, (machine) => this.stopGracefully(machine, nothing));
       case 'reboot':
         return this.onRunning(fault.target, (machine) =>
-          this.stopInOrder(machine, () => this.boot(machine, fault.flushesDisk === true)),
+          this.stopGracefully(machine, () => this.boot(machine, fault.flushesDisk === true)),
         );
       case 'power-loss':
         return this.onMachine(fault.target, (machine) => this.cutPower(machine, fault.torn));
@@ -87,20 +94,20 @@ export class ServedInjection extends Injection {
         return () => undos.forEach((undo) => undo?.());
       }
       case 'replacement':
-        return this.onMachine(fault.target, (machine) => this.takeDisk(machine));
+        return this.onMachine(fault.target, (machine) => this.destroyDisk(machine));
       case 'relocation':
         return this.onMachine(fault.target, (machine) => {
-          const undo = fault.keepsDisk ? this.cutPower(machine, true) : this.takeDisk(machine);
+          const undo = fault.keepsDisk ? this.cutPower(machine, true) : this.destroyDisk(machine);
           if (undo === null) return null;
           world.virtualWorld.changeAddress(machine.name);
-          group.noteMove();
+          group.recordAddressChange();
           return undo;
         });
       case 'damage':
-        return this.onMachine(fault.target, (machine) => this.damage(machine, fault.file, fault.harm));
+        return this.onMachine(fault.target, (machine) => this.corrupt(machine, fault.file, fault.harm));
       case 'part-kill':
         return this.onRunning(fault.target, ({ name }) => {
-          world.killPart(name, fault.part, fault.shard);
+          world.killComponent(name, fault.part, fault.shard);
           return nothing;
         });
       case 'part-pause':
@@ -108,7 +115,7 @@ export class ServedInjection extends Injection {
           const process = world.virtualWorld.process(processName(machine.name, fault.part, fault.shard));
           if (process?.isAlive !== true || process.isPaused) return null;
           process.pause();
-          return whileCounted(machine, 'standstills', () => process.resume());
+          return whileCounted(machine, 'stalls', () => process.resume());
         });
       case 'lag':
         return this.onRunning(fault.target, (machine) => {
@@ -116,7 +123,7 @@ export class ServedInjection extends Injection {
           const others = group.machines.filter((other) => other !== machine).map(serverOn);
           return whileCounted(
             machine,
-            'standstills',
+            'stalls',
             world.virtualWorld.network.partition(serverOn(machine), others),
           );
         });
@@ -125,12 +132,12 @@ export class ServedInjection extends Injection {
         return this.onRunning(fault.target, (machine) => {
           const processes = this.processesOf(machine).filter(({ isPaused }) => !isPaused);
           for (const process of processes) process.pause();
-          return whileCounted(machine, 'standstills', () => processes.forEach((process) => process.resume()));
+          return whileCounted(machine, 'stalls', () => processes.forEach((process) => process.resume()));
         });
       case 'stall':
         return this.onRunning(fault.target, (machine) => {
           for (const process of this.processesOf(machine)) process.stall(fault.forMs);
-          return whileCounted(machine, 'standstills', nothing);
+          return whileCounted(machine, 'stalls', nothing);
         });
       case 'clock-jump':
         return this.onRunning(fault.target, (machine) => {
@@ -143,9 +150,9 @@ export class ServedInjection extends Injection {
           const remove = world.virtualWorld
             .host(machine.name)
             .disk.faults.add({ operation, code, path, times });
-          group.noteDiskError(machine);
+          group.recordDiskError(machine);
           return whileCounted(machine, 'diskFaults', () => {
-            group.noteDiskError(machine);
+            group.recordDiskError(machine);
             remove();
           });
         });
@@ -176,39 +183,39 @@ export class ServedInjection extends Injection {
   private cutPower(machine: WatchedMachine, torn: boolean): Undo {
     // The ground truth reads the dataset, which must have all that the server has acknowledged.
     this.world.serverOf(machine.name)?.server.catchUp();
-    this.group.notePowerLoss(machine);
+    this.group.recordPowerLoss(machine);
     return this.keepDown(machine.name, () => this.world.losePower(machine.name, torn));
   }
 
   /** Even a machine that flushes its disk loses the bytes of a failed fsync. */
   private boot(machine: WatchedMachine, flushesDisk: boolean): void {
     if (!flushesDisk) return this.cutPower(machine, false)();
-    this.group.notePowerLoss(machine);
+    this.group.recordPowerLoss(machine);
     this.world.kill(machine.name);
     this.world.virtualWorld.host(machine.name).switchOff();
   }
 
   /** majority-table.ts treats a corrupt file as a lost disk, unless the member can do without that file. */
-  private damage(machine: WatchedMachine, file: DamagedFile, harm: Harm): Undo | null {
+  private corrupt(machine: WatchedMachine, file: CorruptibleFile, harm: CorruptionKind): Undo | null {
     const { world, scene } = this;
     const { name } = machine;
-    const pattern = DAMAGED_FILES[file];
+    const pattern = CORRUPTIBLE_FILES[file];
     const killAnd = (change: () => void): Undo | null => {
       const act = (): void => {
         world.kill(name);
         change();
         if (file === 'configuration') return;
-        scene.troubledMachines.add(name);
-        const troubled = new Set(world.parts.members.filter(({ host }) => host.name === name));
+        scene.machinesWithStorageFaults.add(name);
+        const troubled = new Set(world.components.members.filter(({ host }) => host.name === name));
         scene.on('started', (part) => {
-          if (troubled.delete(part) && troubled.size === 0) scene.troubledMachines.delete(name);
+          if (troubled.delete(part) && troubled.size === 0) scene.machinesWithStorageFaults.delete(name);
         });
       };
-      return file === 'configuration' ? this.keepDown(name, act) : this.takeDisk(machine, act);
+      return file === 'configuration' ? this.keepDown(name, act) : this.destroyDisk(machine, act);
     };
     if (file === 'log' && (harm === 'cut' || harm === 'emptied') && !this.cutsSyncedWrite(machine, harm))
       return null;
-    if (harm !== 'older') return killAnd(() => damageFiles(world, name, pattern, harm));
+    if (harm !== 'older') return killAnd(() => corruptFiles(world, name, pattern, harm));
     const texts = readFiles(world, name, pattern);
     // A disk that was replaced meanwhile has no file to put back.
     const hasFiles = (): boolean => readFiles(world, name, pattern).size > 0;
@@ -217,7 +224,7 @@ export class ServedInjection extends Injection {
 
   /** A server cannot notice that another process has cut off only its unsynced writes (docs/reference/durability.md). */
   private cutsSyncedWrite(machine: WatchedMachine, harm: 'cut' | 'emptied'): boolean {
-    const texts = [...readFiles(this.world, machine.name, DAMAGED_FILES.log).values()];
+    const texts = [...readFiles(this.world, machine.name, CORRUPTIBLE_FILES.log).values()];
     const removed = texts.map((text) => text.slice(harm === 'cut' ? text.length / 2 : 0)).join('');
     return (
       machine.hasServer &&
@@ -229,7 +236,7 @@ export class ServedInjection extends Injection {
   }
 
   /** One copy of the data always stays. */
-  private takeDisk(
+  private destroyDisk(
     machine: WatchedMachine,
     lose = (): void => this.world.loseDisk(machine.name),
   ): Undo | null {
@@ -240,14 +247,14 @@ export class ServedInjection extends Injection {
       return null;
     return this.keepDown(machine.name, () => {
       lose();
-      group.noteDiskLoss(machine);
+      group.recordDiskLoss(machine);
     });
   }
 
-  private stopInOrder(machine: WatchedMachine, afterwards: () => void): Undo | null {
+  private stopGracefully(machine: WatchedMachine, afterwards: () => void): Undo | null {
     if (this.stops.has(machine)) return null;
     const { name } = machine;
-    machine.standstills++;
+    machine.stalls++;
     this.stops.set(machine, {
       process: this.world.machine(name).process,
       sinceMs: this.scene.nowMs,
@@ -269,28 +276,28 @@ export class ServedInjection extends Injection {
     const { world, group } = this;
     const isStopping = [...this.stops.keys()].some((machine) => machine.name === name);
     if (world.isRunning(name) || isStopping || this.keepsDown(name)) return;
-    group.noteChange();
+    group.recordChange();
     this.failedMs.delete(name);
     this.scene.emit('noted', `the member of ${name} starts`);
     world.start(name);
   }
 
   /** Does the periodic work of the service manager. */
-  private look(): void {
+  private supervise(): void {
     const { world, scene } = this;
     for (const [machine, stop] of this.stops) this.followStop(machine, stop);
     for (const [name, { failure }] of world.machines) {
       if (failure === null || this.group.machineOf(name) === undefined) continue;
       if (!this.failedMs.has(name)) {
         this.failedMs.set(name, scene.nowMs);
-        this.group.noteChange();
+        this.group.recordChange();
         scene.emit('noted', `the member of ${name} has ended: ${failure.message}`);
         scene.emit('counted', `members that ended themselves: ${failure.code}`);
       }
       if (scene.nowMs - this.failedMs.get(name)! >= RESTART_MS) this.startMember(name);
     }
-    this.group.look();
-    world.virtualWorld.scheduleAt(scene.nowMs + LOOK_MS, null, () => this.look());
+    this.group.poll();
+    world.virtualWorld.scheduleAt(scene.nowMs + POLL_INTERVAL_MS, null, () => this.supervise());
   }
 
   private followStop(machine: WatchedMachine, { process, sinceMs, afterwards }: Stop): void {
@@ -298,7 +305,7 @@ export class ServedInjection extends Injection {
     if (process.isAlive) {
       const isHeldUp =
         machine.diskFaults > 0 ||
-        machine.standstills > 1 ||
+        machine.stalls > 1 ||
         this.processesOf(machine).some(({ isPaused }) => isPaused);
       if (isHeldUp) this.stops.set(machine, { process, sinceMs: scene.nowMs, afterwards });
       else if (scene.nowMs - sinceMs > STOP_LIMIT_MS) {
@@ -307,9 +314,9 @@ export class ServedInjection extends Injection {
       }
       return;
     }
-    group.noteChange();
+    group.recordChange();
     this.stops.delete(machine);
-    machine.standstills--;
+    machine.stalls--;
     afterwards();
     this.startMember(machine.name);
   }

@@ -12,7 +12,7 @@ export const KEEPING_UP_MS = 2000;
 
 export abstract class ServedMachines {
   /** Called at each {@link poll}. */
-  readonly onLook: (() => void)[] = [];
+  readonly onPoll: (() => void)[] = [];
   /** A group that must serve acknowledges a write within this time. */
   readonly outageLimitMs: number;
   /** The last time at which a fault began or ended, or a member started or ended. */
@@ -35,9 +35,9 @@ export abstract class ServedMachines {
   }
 
   /** Called before the machine loses power. */
-  abstract notePowerLoss(machine: WatchedMachine): void;
+  abstract recordPowerLoss(machine: WatchedMachine): void;
   /** Called after the machine has lost its disk. */
-  abstract noteDiskLoss(machine: WatchedMachine): void;
+  abstract recordDiskLoss(machine: WatchedMachine): void;
   /** Why this acknowledged write may be missing; null if it must exist. */
   abstract excuseOf(write: Write): Excuse | null;
   /** The members at which a local client must be able to write now. */
@@ -50,25 +50,25 @@ export abstract class ServedMachines {
   }
 
   /** Called before any change of the ground truth. */
-  noteChange(): void {
+  recordChange(): void {
     this.follow();
     this.changedMs = this.scene.nowMs;
   }
 
   /** With `appendfsync always` a server has confirmed only what it had synced. */
-  noteDiskError(machine: WatchedMachine): void {
-    if (this.plan.persistence !== 'aof-always') machine.doubt();
+  recordDiskError(machine: WatchedMachine): void {
+    if (this.plan.persistence !== 'aof-always') machine.markUnsure();
   }
 
   /** A machine has a new address. */
-  noteMove(): void {
+  recordAddressChange(): void {
     for (const machine of this.allMachines) machine.knowsAddresses = false;
   }
 
   /** Called frequently, to keep the ground truth up to date. */
-  look(): void {
+  poll(): void {
     this.follow();
-    if (this.scene.isBuilt) for (const listener of this.onLook) listener();
+    if (this.scene.isBuilt) for (const listener of this.onPoll) listener();
   }
 
   protected get allMachines(): readonly WatchedMachine[] {

@@ -17,10 +17,10 @@ import { MemberTopology } from './member-topology.js';
 const FIRST_SHARD_TAGS = ['{b}', '{f}'];
 /** A group that may wait is watched for this many timeouts plus a second, during which it must not serve with a loss. */
 const WAITING_TIMEOUTS = 3;
-const ORDER_INTERVAL_MS = 5000;
+const ADMIN_COMMAND_INTERVAL_MS = 5000;
 
 export class ServedTopology extends MemberTopology {
-  private orderedMs = -Infinity;
+  private commandSentAtMs = -Infinity;
 
   build(scene: Scene): void {
     const { roster } = this;
@@ -114,14 +114,14 @@ export class ServedTopology extends MemberTopology {
   /** Runs the command that a member's condition recommends, if there is one. */
   private acceptLoss(scene: Scene): void {
     const { served } = this;
-    const notes = this.roster.hosts.flatMap((host) => served.notesOf(host));
-    const host = /vedette group accept-loss ([^:\s]+)/.exec(notes.join('\n'))?.[1];
-    if (scene.nowMs - this.orderedMs < ORDER_INTERVAL_MS) return;
-    if (host === undefined) return this.giveUpDamagedFiles(scene);
-    this.orderedMs = scene.nowMs;
+    const conditions = this.roster.hosts.flatMap((host) => served.conditionsOf(host));
+    const host = /vedette group accept-loss ([^:\s]+)/.exec(conditions.join('\n'))?.[1];
+    if (scene.nowMs - this.commandSentAtMs < ADMIN_COMMAND_INTERVAL_MS) return;
+    if (host === undefined) return this.discardCorruptFiles(scene);
+    this.commandSentAtMs = scene.nowMs;
     scene.emit('repaired', 'accept-loss', host);
-    this.group.noteAcceptedLoss(host);
-    const refusal = served.order(host, 'accept-loss');
+    this.group.recordAcceptedLoss(host);
+    const refusal = served.adminCommand(host, 'accept-loss');
     if (refusal !== null) scene.emit('noted', `${host} refuses: ${refusal}`);
   }
 
@@ -129,18 +129,20 @@ export class ServedTopology extends MemberTopology {
    * While a member has corrupt files, no condition recommends `accept-loss`. The member's condition tells the operator to empty its
    * directory first.
    */
-  private giveUpDamagedFiles(scene: Scene): void {
+  private discardCorruptFiles(scene: Scene): void {
     const { served, group } = this;
-    const damaged = group.machines.find(
+    const corrupt = group.machines.find(
       ({ name, state }) =>
         state === 'empty' &&
-        served.notesOf(name).some((note) => note.startsWith(`${name}:${CLIENT_PORT} has corrupt files`)),
+        served
+          .conditionsOf(name)
+          .some((condition) => condition.startsWith(`${name}:${CLIENT_PORT} has corrupt files`)),
     );
-    if (damaged === undefined) return;
-    this.orderedMs = scene.nowMs;
-    scene.emit('repaired', 'an empty folder for damaged files', damaged.name);
-    group.noteChange();
-    served.loseDisk(damaged.name);
-    served.start(damaged.name);
+    if (corrupt === undefined) return;
+    this.commandSentAtMs = scene.nowMs;
+    scene.emit('repaired', 'an empty folder for damaged files', corrupt.name);
+    group.recordChange();
+    served.loseDisk(corrupt.name);
+    served.start(corrupt.name);
   }
 }

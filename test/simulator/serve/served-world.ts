@@ -5,9 +5,9 @@ import { createLogger, type LogLevel } from '../../../src/base/log/logger.js';
 import { isError } from '../../../src/base/platform/is-error.js';
 import type { VirtualProcess, VirtualWorld, WorldOptions } from '../../../src/base/platform/virtual/index.js';
 import { watchMembersFile } from '../../../src/member/addresses/members-file.js';
-import { Front } from '../../../src/member/front.js';
+import { SidecarProxy } from '../../../src/member/sidecar-proxy.js';
 import { Member } from '../../../src/member/member.js';
-import type { Sign } from '../../../src/member/model/dataset.js';
+import type { DataEvidence } from '../../../src/member/model/dataset.js';
 import { ServeError } from '../../../src/member/model/errors.js';
 import { shardName } from '../../../src/member/model/layout.js';
 import {
@@ -18,15 +18,15 @@ import {
 } from '../../../src/member/model/member-list.js';
 import type {
   AccessSettings,
-  FrontSettings,
+  SidecarSettings,
   Machine,
   MemberSettings,
-  PartKind,
+  ComponentKind,
   RunningProcess,
 } from '../../../src/member/model/settings.js';
 import { passwordLogin } from '../../../src/member/model/users.js';
-import { askMember, type Order } from '../../../src/member/peers/protocol.js';
-import { DEFAULT_BUSY_TIMEOUT_MS } from '../../../src/member/times.js';
+import { queryMember, type AdminCommand } from '../../../src/member/peers/protocol.js';
+import { DEFAULT_BUSY_TIMEOUT_MS } from '../../../src/member/timeouts.js';
 import { noteTextsOf } from '../../../src/member/model/report.js';
 import type { ClockPlan } from '../plan/plan.js';
 import type { SimulatedMember } from '../world/simulated-member.js';
@@ -37,10 +37,10 @@ export const PASSWORD = 'secret';
 export const MEMBERS_PATH = '/etc/vedette-members';
 const CONFIG_PATH = '/etc/vedette.conf';
 /** The time from the spawn of a component to its first instruction. */
-const PART_START_MS = 120;
-const LOOK_MS = 20;
+const COMPONENT_START_MS = 120;
+const POLL_INTERVAL_MS = 20;
 const QUOTA_PERIOD_MS = 100;
-const ORDER_MS = 30_000;
+const ADMIN_COMMAND_TIMEOUT_MS = 30_000;
 
 /** The command line of a member. Machines are named by their host names. */
 export interface ServedOptions {
@@ -61,7 +61,7 @@ export interface ServedOptions {
   readonly refusesWhenCutOff?: boolean;
   readonly isEphemeral?: boolean;
   /** What the member's backup location shows. */
-  readonly backupSign?: Sign;
+  readonly backupEvidence?: DataEvidence;
   /** `--maxmemory` */
   readonly maxMemoryBytes?: number;
   /** The machine's memory, from which a member with `--shards` derives its budget. */
@@ -89,8 +89,8 @@ export interface ServedMachine {
   failure: ServeError | null;
 }
 
-interface OrderRequest {
-  readonly order: Order;
+interface AdminCommandRequest {
+  readonly adminCommand: AdminCommand;
   readonly subject?: string;
   readonly password?: string;
   readonly timeoutMs: number;
@@ -99,23 +99,23 @@ interface OrderRequest {
 export class ServedWorld {
   readonly virtualWorld: VirtualWorld;
   /** The servers and sentinels. A server has the name of its machine. */
-  readonly parts: SimulatedWorld;
+  readonly components: SimulatedWorld;
   /** Called for each component's process as soon as it exists. */
-  onSpawn: (kind: PartKind, process: VirtualProcess) => void = () => undefined;
+  onSpawn: (kind: ComponentKind, process: VirtualProcess) => void = () => undefined;
   readonly machines = new Map<string, ServedMachine>();
   /** By the name of a component's process: notifies its member of the exit. */
   private readonly exitListeners = new Map<string, (how: string) => void>();
   /** By the name of the process. */
-  private readonly latestParts = new Map<string, SimulatedMember>();
+  private readonly latestComponents = new Map<string, SimulatedMember>();
 
   constructor(
     options: WorldOptions = {},
     private readonly logLevel: LogLevel = 'nothing',
   ) {
-    this.parts = new SimulatedWorld(options);
+    this.components = new SimulatedWorld(options);
     // The member sees the end of the process, and starts another one.
-    this.parts.onStartFailure = () => undefined;
-    this.virtualWorld = this.parts.virtualWorld;
+    this.components.onStartFailure = () => undefined;
+    this.virtualWorld = this.components.virtualWorld;
     const { onExit } = this.virtualWorld;
     this.virtualWorld.onExit = (process, code) => {
       onExit?.(process, code);
@@ -148,9 +148,9 @@ export class ServedWorld {
     try {
       const member = new Member(this.surroundingsOf(host, process), this.settingsOf(host, machine), end);
       machine.member = member;
-      this.parts.proxyOwners.set(host, member);
+      this.components.proxyOwners.set(host, member);
       process.processes.onSignal('SIGTERM', () => member.stop());
-      if (options.backupSign !== undefined) member.noteBackupSign(options.backupSign);
+      if (options.backupEvidence !== undefined) member.setBackupEvidence(options.backupEvidence);
       member.start();
     } catch (error) {
       if (!(error instanceof ServeError)) throw error;
@@ -159,13 +159,17 @@ export class ServedWorld {
   }
 
   /** Starts a sidecar proxy without a member. */
-  startFront(host: string, options: ServedOptions, settings: Partial<FrontSettings> = {}): Front {
+  startSidecarProxy(
+    host: string,
+    options: ServedOptions,
+    settings: Partial<SidecarSettings> = {},
+  ): SidecarProxy {
     const process = this.virtualWorld.createProcess(host);
     const access = { ...accessOf(options, () => [PASSWORD]), ...settings };
-    const front = new Front(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
+    const front = new SidecarProxy(this.surroundingsOf(host, process), access, parseMemberName(host), () =>
       process.exit(0),
     );
-    this.parts.proxyOwners.set(host, front);
+    this.components.proxyOwners.set(host, front);
     front.start();
     return front;
   }
@@ -186,7 +190,7 @@ export class ServedWorld {
 
   /** The running server of a machine. @param shard its number, with `--shards` */
   serverOf(host: string, shard?: number): DataService | null {
-    return this.latestParts.get(processName(host, 'server', shard))?.dataService ?? null;
+    return this.latestComponents.get(processName(host, 'server', shard))?.dataService ?? null;
   }
 
   /** The machines whose servers are masters that may write. */
@@ -200,7 +204,7 @@ export class ServedWorld {
     );
   }
 
-  notesOf(host: string): readonly string[] {
+  conditionsOf(host: string): readonly string[] {
     const report = this.isRunning(host) ? this.machine(host).member?.report : undefined;
     return report === undefined ? [] : noteTextsOf(report);
   }
@@ -215,12 +219,12 @@ export class ServedWorld {
     for (const process of [...this.virtualWorld.host(host).processes]) process.kill();
   }
 
-  killPart(host: string, kind: PartKind, shard?: number): void {
+  killComponent(host: string, kind: ComponentKind, shard?: number): void {
     const name = processName(host, kind, shard);
     const process = this.virtualWorld.process(name);
     if (process?.isAlive !== true) return;
-    const part = this.latestParts.get(name);
-    if (part?.isRunning === true) for (const listener of this.parts.onKill) listener(part, 'kill');
+    const part = this.latestComponents.get(name);
+    if (part?.isRunning === true) for (const listener of this.components.onKill) listener(part, 'kill');
     process.kill();
     this.exitListeners.get(name)?.('SIGKILL');
   }
@@ -255,25 +259,25 @@ export class ServedWorld {
   }
 
   /** Sends an admin command. Returns the refusal, or null. */
-  order(host: string, order: Order, subject?: string, password?: string): string | null {
+  adminCommand(host: string, adminCommand: AdminCommand, subject?: string, password?: string): string | null {
     const process = this.virtualWorld.createProcess('operator/order', { host: 'operator' });
     let outcome: string | null | undefined;
-    this.sendOrder(
+    this.sendAdminCommand(
       process,
       host,
-      { order, subject, password, timeoutMs: ORDER_MS },
+      { adminCommand, subject, password, timeoutMs: ADMIN_COMMAND_TIMEOUT_MS },
       (refusal) => (outcome = refusal),
     );
-    this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ORDER_MS);
+    this.virtualWorld.runUntil(() => outcome !== undefined, 2 * ADMIN_COMMAND_TIMEOUT_MS);
     process.exit(0);
     return outcome ?? null;
   }
 
   /** As {@link adminCommand}, without advancing time. */
-  sendOrder(
+  sendAdminCommand(
     process: VirtualProcess,
     host: string,
-    { order, subject, password, timeoutMs }: OrderRequest,
+    { adminCommand, subject, password, timeoutMs }: AdminCommandRequest,
     done: (refusal: string | null) => void,
   ): void {
     const { hash } = process;
@@ -282,13 +286,13 @@ export class ServedWorld {
       address: addressOf(parseMemberName(options.self ?? host), 'peers'),
     });
     const login = passwordLogin(hash, [password ?? passwords[0]]);
-    askMember(
+    queryMember(
       connection,
-      { groupToken: null, ...login, wantsSecret: false, sender: null, order, subject },
+      { groupToken: null, ...login, wantsSecret: false, sender: null, order: adminCommand, subject },
       timeoutMs,
-      (answer) => {
+      (response) => {
         connection.close();
-        done(isError(answer) ? answer.message : null);
+        done(isError(response) ? response.message : null);
       },
     );
   }
@@ -299,9 +303,11 @@ export class ServedWorld {
 
   /** Lets time pass until the condition holds. @throws Error if it does not hold in time */
   until(condition: () => boolean, limitMs: number): void {
-    this.parts.untilHolds(condition, limitMs, () => {
-      const notes = [...this.machines.keys()].map((host) => `${host}: ${this.notesOf(host).join(' ')}`);
-      return [condition.toString(), ...notes].join('\n');
+    this.components.untilHolds(condition, limitMs, () => {
+      const conditions = [...this.machines.keys()].map(
+        (host) => `${host}: ${this.conditionsOf(host).join(' ')}`,
+      );
+      return [condition.toString(), ...conditions].join('\n');
     });
   }
 
@@ -310,19 +316,24 @@ export class ServedWorld {
     const endMs = this.nowMs + limitMs;
     while (!condition()) {
       if (this.nowMs > endMs) return false;
-      this.advance(LOOK_MS);
+      this.advance(POLL_INTERVAL_MS);
     }
     return true;
   }
 
   private announceEnd(host: string, how: 'kill' | 'power-loss' | 'replacement'): void {
-    for (const part of this.parts.members) {
+    for (const part of this.components.members) {
       if (part.isRunning && part.host.name === host)
-        this.parts.onKill.forEach((listener) => listener(part, how));
+        this.components.onKill.forEach((listener) => listener(part, how));
     }
   }
 
-  private partOf(host: string, kind: PartKind, configPath: string, shard?: number): SimulatedMember {
+  private componentOf(
+    host: string,
+    kind: ComponentKind,
+    configPath: string,
+    shard?: number,
+  ): SimulatedMember {
     const { self = host, isCluster = false } = this.machine(host).options;
     const definition = {
       name: kind === 'server' && shard === undefined ? host : processName(host, kind, shard),
@@ -336,7 +347,10 @@ export class ServedWorld {
       logLevel: this.logLevel,
       part: { processName: processName(host, kind, shard), configPath },
     };
-    return this.parts.members.find(({ name }) => name === definition.name) ?? this.parts.register(definition);
+    return (
+      this.components.members.find(({ name }) => name === definition.name) ??
+      this.components.register(definition)
+    );
   }
 
   private settingsOf(host: string, machine: ServedMachine): MemberSettings {
@@ -349,7 +363,7 @@ export class ServedWorld {
     return {
       ...accessOf(options, () => machine.passwords),
       ...(options.bindsOwnAddress === true ? { bindHost: process.host.address } : {}),
-      presentList: options.hasMembersFile === true ? this.membersFileOf(host, machine) : undefined,
+      currentList: options.hasMembersFile === true ? this.membersFileOf(host, machine) : undefined,
       self: parseMemberName(options.self ?? host),
       machineAddresses: [process.host.address],
       directory: DIRECTORY,
@@ -366,12 +380,12 @@ export class ServedWorld {
       totalMemoryBytes: options.totalMemoryBytes,
       memoryBudgetBytes: options.maxMemoryBytes ?? 2 ** 30,
       bufferBytes: options.bufferBytes,
-      isBudgetGiven: options.maxMemoryBytes !== undefined,
+      hasMaxmemoryFlag: options.maxMemoryBytes !== undefined,
       tlsFiles: null,
       config: {
         path: CONFIG_PATH,
         snapshotFile: 'dump.rdb',
-        oldLogFile: logName,
+        legacyAofFile: logName,
         manifestFile: `${valueOf('appenddirname') ?? 'appendonlydir'}/${logName}.manifest`,
       },
       logLevel: this.logLevel,
@@ -379,7 +393,7 @@ export class ServedWorld {
     };
   }
 
-  private membersFileOf(host: string, { options, process }: ServedMachine): MemberSettings['presentList'] {
+  private membersFileOf(host: string, { options, process }: ServedMachine): MemberSettings['currentList'] {
     process.host.disk.put(MEMBERS_PATH, options.members.join());
     const log = this.surroundingsOf(host, process).logOf('member');
     return watchMembersFile(
@@ -404,13 +418,14 @@ export class ServedWorld {
       platform: process,
       network: process.network,
       logOf: () => log,
-      startProcess: (kind, path, onExit, shard) => this.startPart(host, kind, path, onExit, shard?.number),
+      startProcess: (kind, path, onExit, shard) =>
+        this.startComponent(host, kind, path, onExit, shard?.number),
     };
   }
 
-  private startPart(
+  private startComponent(
     host: string,
-    kind: PartKind,
+    kind: ComponentKind,
     path: string,
     onExit: (how: string) => void,
     shard?: number,
@@ -418,13 +433,13 @@ export class ServedWorld {
     const machine = this.machine(host);
     const name = processName(host, kind, shard);
     const process = this.virtualWorld.createProcess(name, { ...machine.options.clock, host });
-    const part = this.partOf(host, kind, path, shard);
-    this.latestParts.set(name, part);
-    const tell = (how: string): void => {
+    const part = this.componentOf(host, kind, path, shard);
+    this.latestComponents.set(name, part);
+    const notify = (how: string): void => {
       this.exitListeners.delete(name);
       machine.process.post(() => onExit(how));
     };
-    this.exitListeners.set(name, tell);
+    this.exitListeners.set(name, notify);
     let isListening = false;
     process.post(() => {
       isListening = true;
@@ -432,20 +447,20 @@ export class ServedWorld {
         part.startIn(process);
       } catch (error) {
         if (!(error instanceof Error)) throw error;
-        this.parts.onStartFailure(part, error.message);
+        this.components.onStartFailure(part, error.message);
       }
-    }, PART_START_MS);
+    }, COMPONENT_START_MS);
     this.onSpawn(kind, process);
     return {
       kill: (signal) => {
         if (signal === 'SIGTERM' && isListening) process.signal(signal);
-        else if (process.isAlive) this.killPart(host, kind, shard);
+        else if (process.isAlive) this.killComponent(host, kind, shard);
       },
     };
   }
 }
 
-export function processName(host: string, kind: PartKind, shard?: number): string {
+export function processName(host: string, kind: ComponentKind, shard?: number): string {
   return `${host}/${shard === undefined ? kind : shardName({ number: shard })}`;
 }
 

@@ -9,7 +9,7 @@ export const UNSYNCED_MS = 2000;
 export class WatchedMachine implements MemberFacts {
   state: MemberFacts['state'] = 'whole';
   isLeftOut = false;
-  surelyCounts = true;
+  isCertainlyInSync = true;
   /**
    * In a group with a witness: the machine was unresponsive as the master, and has not kept up since. An election without it can end after
    * its return, and the winner immediately continues alone.
@@ -17,7 +17,7 @@ export class WatchedMachine implements MemberFacts {
   mayBeReplaced = false;
   /** The numbers of active faults of its disk, and of faults that stop or stall it. */
   diskFaults = 0;
-  standstills = 0;
+  stalls = 0;
   /** Its processes have run long enough to have looked up the present addresses of the others. */
   knowsAddresses = true;
   /** The writes that were acknowledged before this time are safe from a power failure. */
@@ -27,7 +27,7 @@ export class WatchedMachine implements MemberFacts {
   syncingSinceMs: number | null = null;
   keepingUpSinceMs: number | null = null;
   /** Its last server had loaded its data, and has shut down gracefully. */
-  hasStoppedInOrder = false;
+  hasStoppedGracefully = false;
   private lastWrites: ReadonlySet<Write> = new Set();
   private readonly formerWrites = new Set<Write>();
 
@@ -39,7 +39,7 @@ export class WatchedMachine implements MemberFacts {
 
   /** The member runs, and no fault keeps it from working. Starting its components is the member's job. */
   get isUp(): boolean {
-    return this.world.isRunning(this.name) && this.diskFaults === 0 && this.standstills === 0;
+    return this.world.isRunning(this.name) && this.diskFaults === 0 && this.stalls === 0;
   }
 
   /** Whether a server runs and has loaded its data. */
@@ -70,14 +70,14 @@ export class WatchedMachine implements MemberFacts {
     if (nowMs - (this.syncingSinceMs ?? nowMs) >= UNSYNCED_MS) this.syncedUntilMs = nowMs - UNSYNCED_MS;
   }
 
-  doubt(): void {
+  markUnsure(): void {
     if (this.state === 'whole' && !this.isWitness) this.state = 'unsure';
   }
 
   /** The disk is lost, or an operator has given it up. */
   empty(): void {
     this.state = 'empty';
-    this.surelyCounts = false;
+    this.isCertainlyInSync = false;
     this.lastWrites = new Set();
   }
 }

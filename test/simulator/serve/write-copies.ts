@@ -32,7 +32,7 @@ export class WriteCopies {
 
   /** Whether any server has the write, or any file in a data directory, such as one that was set aside. */
   isAnywhere(write: Write): boolean {
-    const loaded = this.world.parts.members.filter(hasLoaded);
+    const loaded = this.world.components.members.filter(hasLoaded);
     if (loaded.some((server) => this.isAt(server, write))) return true;
     return [...this.world.machines.keys()].some((machine) => {
       const skipped = loaded.filter(({ host }) => host.name === machine).map(logDirectoryOf);

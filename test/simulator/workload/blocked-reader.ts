@@ -38,7 +38,7 @@ export class BlockedReader extends ProxyUser {
     const { round, scene } = this;
     if (super.awaitsLastReplies) return true;
     if (!scene.areClientsStopped || round?.phase !== 'blocked' || round.awaitedId === null) return false;
-    return scene.lossWindows.judge()({ sentMs: round.sentMs, answeredMs: scene.nowMs }) === null;
+    return scene.lossWindows.judge()({ sentMs: round.sentMs, repliedAtMs: scene.nowMs }) === null;
   }
 
   protected send(writer: CommandLink): void {
@@ -81,7 +81,7 @@ export class BlockedReader extends ProxyUser {
           awaitedId: round.awaitedId,
           id: firstIdIn(reply),
           sentMs: round.sentMs,
-          answeredMs: this.scene.nowMs,
+          repliedAtMs: this.scene.nowMs,
         });
     });
   }

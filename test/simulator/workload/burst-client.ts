@@ -10,14 +10,14 @@ import type { RunClient } from './client.js';
 
 /** The mean number of bursts while faults happen. */
 const BURSTS = 10;
-const LARGEST_BURST = 8;
+const MAX_BURST_SIZE = 8;
 /** Above the shrunk limits of the proxy. */
-const LARGEST_VALUE_BYTES = 16 * 1024;
+const MAX_VALUE_BYTES = 16 * 1024;
 const RECONNECT_MS = 200;
 
 export class BurstClient implements RunClient, BurstOwner {
   acknowledgedCount = 0;
-  readonly largestValueBytes: number;
+  readonly maxValueBytes: number;
   private readonly connections: BurstConnection[] = [];
   private timer: Timer | null = null;
   private burstsEndMs = 0;
@@ -31,7 +31,7 @@ export class BurstClient implements RunClient, BurstOwner {
   ) {
     // The proxy of a cluster refuses a command or transaction above its limit.
     const limitBytes = tags === undefined ? Infinity : keptByProxyBytes(scene.plan) - 1024;
-    this.largestValueBytes = Math.min(LARGEST_VALUE_BYTES, limitBytes);
+    this.maxValueBytes = Math.min(MAX_VALUE_BYTES, limitBytes);
   }
 
   get name(): string {
@@ -56,7 +56,7 @@ export class BurstClient implements RunClient, BurstOwner {
     const { random, timers } = this.process;
     const { nowMs, plan } = this.scene;
     if (nowMs > this.burstsEndMs) return this.keepOneConnection();
-    for (let left = between(random, 1, LARGEST_BURST); left > 0; left--) this.connect();
+    for (let left = between(random, 1, MAX_BURST_SIZE); left > 0; left--) this.connect();
     this.timer = timers.after(between(random, 1, Math.ceil((2 * plan.chaosMs) / BURSTS)), () => this.burst());
   }
 

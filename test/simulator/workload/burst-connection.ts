@@ -7,12 +7,12 @@ import { keptByProxyBytes, keptBySessionBytes } from '../plan/knobs.js';
 import type { Scene } from '../run/scene.js';
 import { FORMS, login, push, type Exchange, type Form, type Step } from './burst-commands.js';
 import { PacedLink, type Pace, type PacedLinkOwner } from './paced-link.js';
-import { judgeClosing } from './proxy-closings.js';
+import { checkDisconnect } from './proxy-disconnects.js';
 
 const FULL_SPEED: Pace = { uploadPauseMs: 0, readPauseMs: 0 };
-const LONGEST_PIPELINE = 4;
+const MAX_PIPELINE_LENGTH = 4;
 /** With this many replies outstanding the connection sends no further pipeline. */
-const MOST_PENDING = 8;
+const MAX_PENDING = 8;
 const SMALL_VALUE_BYTES = 400;
 /** More than an exchange and its replies need besides their value. */
 const OVERHEAD_BYTES = 300;
@@ -31,7 +31,7 @@ export interface BurstOwner {
   readonly scene: Scene;
   readonly process: VirtualProcess;
   readonly proxy: HostAndPort;
-  readonly largestValueBytes: number;
+  readonly maxValueBytes: number;
   acknowledgedCount: number;
 }
 
@@ -47,7 +47,7 @@ export class BurstConnection implements PacedLinkOwner {
   private pipelinesLeft: number;
   private exchangeCount = 0;
   private accessCount = 0;
-  private largestBytes = 0;
+  private maxBytes = 0;
   /** An upper bound for the commands, and for the replies, that have ever been in flight together. */
   private peakBytes = 0;
 
@@ -65,7 +65,7 @@ export class BurstConnection implements PacedLinkOwner {
     this.forms = [push, push, ...FORMS.filter(() => random.fraction() < 0.15)];
     this.thinkMs = oneOf(random, [50, 200, 1000]);
     this.pipelinesLeft = between(random, 1, 40);
-    this.judgeClosing = judgeClosing(owner.scene, `the proxy has closed the connection of ${key}`);
+    this.judgeClosing = checkDisconnect(owner.scene, `the proxy has closed the connection of ${key}`);
     this.link = new PacedLink(owner.process, owner.proxy, this);
     if (clientPassword !== null) this.link.send(this.begin(() => login(clientPassword)));
     timers.after(betweenOnLogScale(random, 1, 2000), () => this.sendPipeline());
@@ -108,9 +108,9 @@ export class BurstConnection implements PacedLinkOwner {
       this.isClosed = true;
       return this.link.close();
     }
-    if (this.pipelinesLeft > 0 && this.pending.length < MOST_PENDING) {
+    if (this.pipelinesLeft > 0 && this.pending.length < MAX_PENDING) {
       this.pipelinesLeft--;
-      const forms = Array.from({ length: between(random, 1, LONGEST_PIPELINE) }, () =>
+      const forms = Array.from({ length: between(random, 1, MAX_PIPELINE_LENGTH) }, () =>
         oneOf(random, this.forms),
       );
       this.link.send(forms.flatMap((form) => this.begin(form)));
@@ -127,16 +127,16 @@ export class BurstConnection implements PacedLinkOwner {
     if (access === 'write') elements.add(value);
     for (const step of steps.filter(({ fits }) => fits !== null))
       pending.push({ step, report: access !== null && step === steps.at(-1) ? this.reporter(access) : null });
-    this.largestBytes = Math.max(this.largestBytes, value.length);
-    this.peakBytes = Math.max(this.peakBytes, pending.length * (this.largestBytes + OVERHEAD_BYTES));
+    this.maxBytes = Math.max(this.maxBytes, value.length);
+    this.peakBytes = Math.max(this.peakBytes, pending.length * (this.maxBytes + OVERHEAD_BYTES));
     return steps.map(({ args }) => args);
   }
 
   /** The first value is often large, because a new connection has no session yet. */
   private drawValueBytes(): number {
-    const { process, largestValueBytes } = this.owner;
+    const { process, maxValueBytes } = this.owner;
     return process.random.fraction() < (this.accessCount === 0 ? 0.5 : 0.04)
-      ? between(process.random, SMALL_VALUE_BYTES, largestValueBytes)
+      ? between(process.random, SMALL_VALUE_BYTES, maxValueBytes)
       : betweenOnLogScale(process.random, 1, SMALL_VALUE_BYTES);
   }
 
@@ -150,7 +150,7 @@ export class BurstConnection implements PacedLinkOwner {
       if (isWrite) reply ??= WATCH_FAILED;
       if (typeof reply === 'number') owner.acknowledgedCount++;
       const isAtLimit = reply instanceof ReplyError && this.isAtLimit(reply);
-      scene.emit('proxied', { key, number, isWrite, reply, sentMs, answeredMs: scene.nowMs, isAtLimit });
+      scene.emit('proxied', { key, number, isWrite, reply, sentMs, repliedAtMs: scene.nowMs, isAtLimit });
     };
   }
 

@@ -5,7 +5,7 @@ import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js
 import type { Scene } from '../run/scene.js';
 import { KeyProber, PROBER } from './key-prober.js';
 import { ReaderAndWriter } from './reader-and-writer.js';
-import { Writer, type ClientLoop, type Ways } from './writer.js';
+import { Writer, type ClientLoop, type Routing } from './writer.js';
 
 const CALL_TIMEOUT_MS = 1000;
 
@@ -23,11 +23,11 @@ export abstract class WorkloadClient implements RunClient {
   constructor(
     protected readonly scene: Scene,
     protected readonly process: VirtualProcess,
-    ways: Ways,
+    routing: Routing,
   ) {
-    const parts = { scene, process, workload: scene.plan.workload, ...ways };
-    if (process.name === PROBER) this.loop = new KeyProber(parts);
-    else this.loop = scene.plan.durability === undefined ? new Writer(parts) : new ReaderAndWriter(parts);
+    const context = { scene, process, workload: scene.plan.workload, ...routing };
+    if (process.name === PROBER) this.loop = new KeyProber(context);
+    else this.loop = scene.plan.durability === undefined ? new Writer(context) : new ReaderAndWriter(context);
   }
 
   /** Name of its process. */

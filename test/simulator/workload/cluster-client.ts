@@ -10,7 +10,7 @@ import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js
 import type { Scene } from '../run/scene.js';
 import { NODE_PORT } from '../world/simulated-cluster.js';
 import { WorkloadClient } from './client.js';
-import type { Destination, TakenCallback } from './writer.js';
+import type { Destination, RoutedReplyCallback } from './writer.js';
 
 const REDIRECTIONS = 5;
 /** Hash tags of the written keys. Their slots belong to several masters. */
@@ -31,7 +31,7 @@ export class ClusterClient extends WorkloadClient {
     super(scene, process, {
       drawTag: () => tags[process.random.integer(tags.length)],
       destinationOf: (tag) => this.destination(this.owners.get(keySlot(tag)) ?? this.anyNode()),
-      ask: (destination, args, callback) => this.send(destination, args, callback, REDIRECTIONS),
+      request: (destination, args, callback) => this.send(destination, args, callback, REDIRECTIONS),
     });
   }
 
@@ -47,10 +47,10 @@ export class ClusterClient extends WorkloadClient {
   private send(
     destination: Destination,
     args: readonly string[],
-    callback: TakenCallback,
+    callback: RoutedReplyCallback,
     redirections: number,
   ): void {
-    destination.ask(args, (error, reply) => {
+    destination.request(args, (error, reply) => {
       const slot = keySlot(args[1]);
       if (error === null && !(reply instanceof ReplyError)) {
         callback(null, reply, destination);
@@ -66,7 +66,7 @@ export class ClusterClient extends WorkloadClient {
       const next = this.destination(redirection.address);
       if (redirection.isLasting) this.owners.set(slot, redirection.address);
       // The reply to ASKING does not matter: if ASKING failed, the next command fails, too.
-      else next.ask(['ASKING'], () => undefined);
+      else next.request(['ASKING'], () => undefined);
       this.send(next, args, callback, redirections - 1);
     });
   }
@@ -78,7 +78,7 @@ export class ClusterClient extends WorkloadClient {
     const machine = this.nodes.includes(host) ? host : world.nameOf(host);
     return {
       server: world.members.find((each) => each.host.name === machine && each.port === port)?.name ?? machine,
-      ask: (args, callback) => connection.ask(args, callback),
+      request: (args, callback) => connection.ask(args, callback),
     };
   }
 

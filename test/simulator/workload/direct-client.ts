@@ -47,6 +47,6 @@ export class DirectClient extends WorkloadClient {
       this.connection = this.connectToMaster({ host: this.scene.world.address(server), port: SERVER_PORT });
     }
     const { connection } = this;
-    return { server, ask: (args, callback) => connection.ask(args, callback) };
+    return { server, request: (args, callback) => connection.ask(args, callback) };
   }
 }

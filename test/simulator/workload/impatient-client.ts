@@ -5,11 +5,11 @@ import type { Timer } from '../../../src/base/platform/platform.js';
 import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js';
 import type { Scene } from '../run/scene.js';
 import type { RunClient } from './client.js';
-import { judgeClosing } from './proxy-closings.js';
+import { checkDisconnect } from './proxy-disconnects.js';
 import { logIn } from './proxy-user.js';
 
 /** The reply timeout, which is shorter than any failover of an unresponsive master. */
-const PATIENCE_MS = 150;
+const TIMEOUT_MS = 150;
 /** The end of a connection has reached the proxy after this time. */
 const NOTICE_MS = 20;
 
@@ -48,7 +48,7 @@ export class ImpatientClient implements RunClient {
       if (typeof reply === 'number') this.acknowledgedCount++;
       this.start();
     });
-    this.after(PATIENCE_MS, () => {
+    this.after(TIMEOUT_MS, () => {
       this.stop();
       this.process.timers.after(NOTICE_MS, () => scene.emit('abandoned', key, number));
       this.start();
@@ -56,7 +56,7 @@ export class ImpatientClient implements RunClient {
   }
 
   private connect(): CommandLink {
-    const judge = judgeClosing(this.scene, `the proxy has disconnected ${this.name}`);
+    const judge = checkDisconnect(this.scene, `the proxy has disconnected ${this.name}`);
     // The client continues when its timeout expires.
     const onClose = (): void => {
       judge();

@@ -4,7 +4,7 @@
  */
 import type { Timer } from '../../../src/base/platform/platform.js';
 import { outcomeOf } from './reader-and-writer.js';
-import { askOnce, type ClientLoop, type Destination, type WriterParts } from './writer.js';
+import { requestOnce, type ClientLoop, type Destination, type WriterContext } from './writer.js';
 
 export const PROBER = 'prober';
 
@@ -30,10 +30,10 @@ export class KeyProber implements ClientLoop {
   private timer: Timer | null = null;
   private isStopped = false;
 
-  constructor(private readonly parts: WriterParts) {}
+  constructor(private readonly context: WriterContext) {}
 
   start(): void {
-    const { process, scene } = this.parts;
+    const { process, scene } = this.context;
     if (this.isStopped) return;
     const thinkMs = scene.plan.kind === 'serve' ? SERVED_THINK_MS : THINK_MS;
     this.timer = process.timers.after(scene.isHealed ? CALM_THINK_MS : thinkMs, () => this.act());
@@ -46,23 +46,23 @@ export class KeyProber implements ClientLoop {
 
   /** A write follows only an answered read, so that few writes end without a reply. */
   private act(): void {
-    const { scene, drawTag, destinationOf, ask = askOnce } = this.parts;
+    const { scene, drawTag, destinationOf, request = requestOnce } = this.context;
     const tag = drawTag?.() ?? '';
     const destination = destinationOf(tag);
     if (destination === null) return this.start();
     const key = this.drawKey(tag);
-    ask(destination, ['GET', key.name], (error, reply, taker) => {
+    request(destination, ['GET', key.name], (error, reply, receiver) => {
       if (outcomeOf(error, reply) !== 'done') return this.start();
-      scene.emit('key-probed', key, reply === null ? null : String(reply), taker.server);
+      scene.emit('key-probed', key, reply === null ? null : String(reply), receiver.server);
       this.write(destination, key);
     });
   }
 
   private write(destination: Destination, key: ProbedKey): void {
-    const { process, ask = askOnce } = this.parts;
+    const { process, request = requestOnce } = this.context;
     if (this.isStopped) return;
     const value = process.random.fraction() < DELETE_SHARE ? null : String(++this.number);
-    ask(destination, value === null ? ['DEL', key.name] : ['SET', key.name, value], (error, reply) => {
+    request(destination, value === null ? ['DEL', key.name] : ['SET', key.name, value], (error, reply) => {
       const outcome = outcomeOf(error, reply);
       if (outcome === 'unknown') key.unknown.add(value);
       if (outcome === 'done') {
@@ -74,7 +74,7 @@ export class KeyProber implements ClientLoop {
   }
 
   private drawKey(tag: string): ProbedKey {
-    const { process, scene } = this.parts;
+    const { process, scene } = this.context;
     const name = `${tag}probe-${process.random.integer(KEYS_OF_A_TAG)}`;
     const key = scene.probedKeys.get(name) ?? { name, acknowledged: null, unknown: new Set() };
     scene.probedKeys.set(name, key);

@@ -6,7 +6,7 @@ import { PASSWORD, type ServedWorld } from '../serve/served-world.js';
 
 /** In a cluster this key is in the first shard. */
 export const LOCAL_KEY = 'local{b}';
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 export class LocalClient {
   /** When it last got the acknowledgement of a write. */
@@ -44,7 +44,7 @@ export class LocalClient {
     const { isCluster } = this.world.machine(this.host).options;
     const { port } = addressOf(parseMemberName(this.host), isCluster === true ? 'proxy' : 'clients');
     const address = { host: process.host.address, port };
-    const connection = new ClientConnection(process, { address, callTimeoutMs: PATIENCE_MS });
+    const connection = new ClientConnection(process, { address, callTimeoutMs: TIMEOUT_MS });
     // If AUTH fails, the write gets NOAUTH.
     connection.ask(['AUTH', PASSWORD], () => undefined);
     return connection;

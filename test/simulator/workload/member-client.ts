@@ -21,8 +21,8 @@ export class MemberClient extends WorkloadClient {
     super(scene, process, {
       drawTag: tags && (() => oneOf(process.random, tags)),
       destinationOf: () => this.destination(),
-      ask: (destination, args, callback) =>
-        destination.ask(args, (error, reply) =>
+      request: (destination, args, callback) =>
+        destination.request(args, (error, reply) =>
           callback(error, reply, { ...destination, server: masterWith(scene, args[1]) }),
         ),
       leave: () => this.connection?.close(),
@@ -43,7 +43,7 @@ export class MemberClient extends WorkloadClient {
       this.connection = this.connectTo({ host: this.scene.world.address(this.host), port: this.port });
     }
     const { connection } = this;
-    return { server: this.host, ask: (args, callback) => connection.ask(args, callback) };
+    return { server: this.host, request: (args, callback) => connection.ask(args, callback) };
   }
 }
 

@@ -14,7 +14,7 @@ export const SHARED_KEY_PREFIX = 'o:';
 const KEYS_OF_A_TYPE = 3;
 /** Enough elements that a snapshot writes the value in pieces. */
 const MANY = 400;
-const LONGEST = 3000;
+const MAX_LENGTH = 3000;
 const LIFETIMES_MS = [1, 50, 500, 3000];
 
 type Command = readonly string[];
@@ -54,7 +54,7 @@ const LISTS: readonly Draw[] = [
     const elements = Array.from({ length: MANY }, () => text(random));
     return [
       ['RPUSH', list, ...elements],
-      ['LTRIM', list, String(-LONGEST), '-1'],
+      ['LTRIM', list, String(-MAX_LENGTH), '-1'],
     ];
   },
 ];
@@ -62,7 +62,11 @@ const LISTS: readonly Draw[] = [
 const SETS: readonly Draw[] = [
   one((random, key) => ['SADD', key('set'), number(random, 50), number(random, 50)]),
   one((random, key) => ['SADD', key('set'), text(random)]),
-  one((random, key) => ['SADD', key('set'), ...Array.from({ length: MANY }, () => number(random, LONGEST))]),
+  one((random, key) => [
+    'SADD',
+    key('set'),
+    ...Array.from({ length: MANY }, () => number(random, MAX_LENGTH)),
+  ]),
   one((random, key) => ['SPOP', key('set'), number(random, 3)]),
   one((random, key) => ['SMOVE', key('set'), key('set'), number(random, 50)]),
   one((_random, key) => ['SUNIONSTORE', key('set'), key('set'), key('set')]),
@@ -75,7 +79,7 @@ const HASHES: readonly Draw[] = [
   one((random, key) => [
     'HSET',
     key('hash'),
-    ...Array.from({ length: MANY }, () => [number(random, LONGEST), text(random)]).flat(),
+    ...Array.from({ length: MANY }, () => [number(random, MAX_LENGTH), text(random)]).flat(),
   ]),
 ];
 
@@ -103,7 +107,7 @@ const SORTED_SETS: readonly Draw[] = [
   one((random, key) => [
     'ZADD',
     key('zset'),
-    ...Array.from({ length: MANY }, () => [number(random, 100), number(random, LONGEST)]).flat(),
+    ...Array.from({ length: MANY }, () => [number(random, 100), number(random, MAX_LENGTH)]).flat(),
   ]),
 ];
 
@@ -155,8 +159,8 @@ function text(random: Randomness): string {
   return 'x'.repeat(between(random, 1, 12)) + String(random.integer(1000));
 }
 
-function number(random: Randomness, most: number): string {
-  return String(between(random, 0, most));
+function number(random: Randomness, max: number): string {
+  return String(between(random, 0, max));
 }
 
 function lifetime(random: Randomness): string {

@@ -43,7 +43,7 @@ export class OperationLog {
   }
 
   /** Forgets the operations so far. Later ones use other keys. */
-  takeNewKeys(): void {
+  rotateKeys(): void {
     this.byKey.clear();
     this.generation++;
   }
@@ -51,11 +51,11 @@ export class OperationLog {
   /** Writes may be lost now. The operations so far stay to be judged, and later ones use other keys. */
   closeKeys(atMs: number): void {
     for (const log of this.byKey.values()) this.closed.push({ log, atMs });
-    this.takeNewKeys();
+    this.rotateKeys();
   }
 
   /** A value that no other operation writes, and that is no part of another one. */
-  takeValue(): string {
+  nextUniqueValue(): string {
     return `v${this.nextValue++};`;
   }
 }

@@ -53,7 +53,7 @@ export class PipeliningClient extends ProxyUser {
     const report = (reply: Reply): void => {
       if (isWrite && typeof reply === 'number') this.acknowledgedCount++;
       if (isWrite && typeof reply === 'number') this.checkGrowth(link, key, reply);
-      scene.emit('proxied', { key, number, isWrite, reply, sentMs, answeredMs: scene.nowMs, isAtLimit });
+      scene.emit('proxied', { key, number, isWrite, reply, sentMs, repliedAtMs: scene.nowMs, isAtLimit });
     };
     const push = ['RPUSH', key, String(number)];
     switch (form) {

@@ -7,11 +7,11 @@ import type { VirtualProcess } from '../../../src/base/platform/virtual/index.js
 import { between } from '../plan/draw.js';
 import type { Scene } from '../run/scene.js';
 import type { RunClient } from './client.js';
-import { judgeClosing } from './proxy-closings.js';
+import { checkDisconnect } from './proxy-disconnects.js';
 
-const LONGEST_PIPELINE = 6;
+const MAX_PIPELINE_LENGTH = 6;
 /** With this many replies outstanding the client sends no further pipeline. */
-const MOST_PENDING = 24;
+const MAX_PENDING = 24;
 
 const CLOSED = new ReplyError('UNCONFIRMED The proxy has closed the connection.');
 
@@ -65,7 +65,7 @@ export abstract class ProxyUser implements RunClient {
 
   protected connect(): CommandLink {
     const problem = `the proxy has disconnected ${this.name}`;
-    const judge = judgeClosing(this.scene, problem);
+    const judge = checkDisconnect(this.scene, problem);
     const onClose = (): void => {
       // A further connection only reads.
       if (link !== this.link) return this.scene.violate('proxy-errors', problem);
@@ -96,9 +96,9 @@ export abstract class ProxyUser implements RunClient {
     const { workload, proxyThinkMs = workload.thinkMs } = this.scene.plan;
     this.timer = timers.after(between(random, 1, 2 * proxyThinkMs), () => {
       const link = (this.link ??= this.connect());
-      if (link.pendingCount < MOST_PENDING) {
+      if (link.pendingCount < MAX_PENDING) {
         link.cork();
-        for (let left = between(random, 1, LONGEST_PIPELINE); left > 0; left--) this.send(link);
+        for (let left = between(random, 1, MAX_PIPELINE_LENGTH); left > 0; left--) this.send(link);
         link.uncork();
       }
       this.think();

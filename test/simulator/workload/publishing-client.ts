@@ -15,12 +15,12 @@ export interface Publication {
   readonly number: number;
   readonly sentMs: number;
   /** The time of the reply, also of an error. */
-  answeredMs: number;
-  isAnswered: boolean;
+  repliedAtMs: number;
+  hasReply: boolean;
 }
 
 const FORMS = ['publish', 'publish', 'shard', 'event'] as const;
-export const LONGEST_LIFE_MS = 300;
+export const MAX_TTL_MS = 300;
 
 export class PublishingClient extends ProxyUser {
   private count = 0;
@@ -34,13 +34,13 @@ export class PublishingClient extends ProxyUser {
       topic,
       number: ++this.count,
       sentMs: scene.nowMs,
-      answeredMs: Infinity,
-      isAnswered: false,
+      repliedAtMs: Infinity,
+      hasReply: false,
     };
     const report = (reply: Reply): void => {
-      publication.answeredMs = scene.nowMs;
-      publication.isAnswered = !(reply instanceof ReplyError);
-      if (publication.isAnswered) this.acknowledgedCount++;
+      publication.repliedAtMs = scene.nowMs;
+      publication.hasReply = !(reply instanceof ReplyError);
+      if (publication.hasReply) this.acknowledgedCount++;
     };
     scene.emit('published', publication);
     const text = String(publication.number);
@@ -48,7 +48,7 @@ export class PublishingClient extends ProxyUser {
     // A replica has other events than its master for both the write and the expiry.
     link.send(['MULTI'], null);
     link.send(['HINCRBYFLOAT', topic + text, 'field', '0.5'], null);
-    link.send(['PEXPIRE', topic + text, String(between(process.random, 1, LONGEST_LIFE_MS))], null);
+    link.send(['PEXPIRE', topic + text, String(between(process.random, 1, MAX_TTL_MS))], null);
     link.send(['EXEC'], report);
   }
 }

@@ -6,12 +6,12 @@ import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import type { Timer } from '../../../src/base/platform/platform.js';
 import type { Operation, Outcome } from '../linearizability/operation.js';
 import type { KeyLog } from './operation-log.js';
-import { askOnce, type ClientLoop, type Destination, type WriterParts } from './writer.js';
+import { requestOnce, type ClientLoop, type Destination, type WriterContext } from './writer.js';
 
 const KEYS_OF_A_KIND = 2;
 const CALM_FACTOR = 10;
 const PIPELINE_SHARE = 0.2;
-const LONGEST_PIPELINE = 4;
+const MAX_PIPELINE_LENGTH = 4;
 const NUMBERED_SHARE = 0.2;
 const LIST_SHARE = 0.25;
 const READ_SHARE = 0.5;
@@ -47,14 +47,14 @@ export class ReaderAndWriter implements ClientLoop {
   /** A master that became a replica while durable mode was off has kept its clients, and reads there have no guarantees. */
   private mustReconnect = false;
 
-  constructor(private readonly parts: WriterParts) {
-    const { process, workload } = parts;
+  constructor(private readonly context: WriterContext) {
+    const { process, workload } = context;
     this.onlyReads = workload.clients > 1 && process.name === 'client-1';
-    parts.scene.on('mode-switched', (isOn) => (this.mustReconnect ||= isOn));
+    context.scene.on('mode-switched', (isOn) => (this.mustReconnect ||= isOn));
   }
 
   start(): void {
-    const { process, scene, workload } = this.parts;
+    const { process, scene, workload } = this.context;
     if (this.isStopped) return;
     // After the faults the members only have to agree, which takes long and needs few writes.
     const thinkMs = scene.isHealed ? workload.thinkMs * CALM_FACTOR : workload.thinkMs;
@@ -68,12 +68,12 @@ export class ReaderAndWriter implements ClientLoop {
   }
 
   private act(): void {
-    const { process, scene, drawTag, destinationOf, leave } = this.parts;
+    const { process, scene, drawTag, destinationOf, leave } = this.context;
     const { random } = process;
     // A master that was replaced while durable mode was off has kept its clients, which read from a replica since.
     if (this.generation !== scene.operations.generation) leave?.();
     this.generation = scene.operations.generation;
-    if (this.mustReconnect) this.parts.leave?.();
+    if (this.mustReconnect) this.context.leave?.();
     this.mustReconnect = false;
     const tag = drawTag?.() ?? '';
     const destination = destinationOf(tag);
@@ -81,7 +81,7 @@ export class ReaderAndWriter implements ClientLoop {
       this.start();
       return;
     }
-    const count = random.fraction() < PIPELINE_SHARE ? 1 + random.integer(LONGEST_PIPELINE) : 1;
+    const count = random.fraction() < PIPELINE_SHARE ? 1 + random.integer(MAX_PIPELINE_LENGTH) : 1;
     // Some calls complete immediately, because the connection is closed.
     this.open = count;
     for (let index = 0; index < count; index++) {
@@ -91,11 +91,11 @@ export class ReaderAndWriter implements ClientLoop {
   }
 
   private writeNumbered(destination: Destination, tag: string): void {
-    const { scene } = this.parts;
+    const { scene } = this.context;
     const write = scene.writes.begin(destination.server, scene.nowMs, tag);
-    this.ask(destination, ['SET', write.key, write.value], (outcome, _reply, taker) => {
+    this.request(destination, ['SET', write.key, write.value], (outcome, _reply, receiver) => {
       if (outcome !== 'done') return;
-      write.server = taker.server;
+      write.server = receiver.server;
       write.acknowledgedMs = scene.nowMs;
       this.acknowledgedCount++;
       scene.emit('acknowledged', write);
@@ -103,14 +103,14 @@ export class ReaderAndWriter implements ClientLoop {
   }
 
   private useShared(destination: Destination, tag: string): void {
-    const { scene, process } = this.parts;
+    const { scene, process } = this.context;
     const { random } = process;
     const kind = random.fraction() < LIST_SHARE ? 'list' : 'register';
     const log = scene.operations.key(kind, random.integer(KEYS_OF_A_KIND), tag);
     const startMs = scene.nowMs;
     const isRead = this.onlyReads || random.fraction() < READ_SHARE;
-    const value = isRead ? null : scene.operations.takeValue();
-    this.ask(destination, commandFor(log, value), (outcome, reply) => {
+    const value = isRead ? null : scene.operations.nextUniqueValue();
+    this.request(destination, commandFor(log, value), (outcome, reply) => {
       const endMs = outcome === 'unknown' ? Infinity : scene.nowMs;
       const result = resultOf(log, value, outcome === 'done' ? reply : null);
       log.operations.push({ client: process.name, startMs, endMs, outcome, ...result });
@@ -118,17 +118,17 @@ export class ReaderAndWriter implements ClientLoop {
     });
   }
 
-  private ask(
+  private request(
     destination: Destination,
     args: readonly string[],
-    done: (outcome: Outcome, reply: Reply, taker: Destination) => void,
+    done: (outcome: Outcome, reply: Reply, receiver: Destination) => void,
   ): void {
-    const ask = this.parts.ask ?? askOnce;
-    ask(destination, args, (error, reply, taker) => {
+    const request = this.context.request ?? requestOnce;
+    request(destination, args, (error, reply, receiver) => {
       const outcome = outcomeOf(error, reply);
-      done(outcome, reply, taker);
+      done(outcome, reply, receiver);
       if (--this.open === 0) this.start();
-      if (outcome !== 'done') this.parts.leave?.();
+      if (outcome !== 'done') this.context.leave?.();
     });
   }
 }

@@ -17,7 +17,7 @@ export interface SplitCommand extends Span {
 
 const NAMES = ['MSET', 'MSET', 'MGET', 'MGET', 'DEL'] as const;
 const KEYS_PER_SLOT = 2;
-const MOST_KEYS = 4;
+const MAX_KEYS = 4;
 
 export class SplittingClient extends ProxyUser {
   private readonly values = new Map<string, string>();
@@ -27,7 +27,7 @@ export class SplittingClient extends ProxyUser {
     const { random } = this.process;
     const name = oneOf(random, NAMES);
     const keys = Array.from(
-      { length: between(random, 1, MOST_KEYS) },
+      { length: between(random, 1, MAX_KEYS) },
       () => `${oneOf(random, this.tags)}${this.name}-${random.integer(KEYS_PER_SLOT)}`,
     );
     const value = String(++this.sent);
@@ -36,7 +36,7 @@ export class SplittingClient extends ProxyUser {
     const sentMs = this.scene.nowMs;
     link.send(args, (reply) => {
       if (name === 'MSET' && !(reply instanceof ReplyError)) this.acknowledgedCount++;
-      this.scene.emit('split', { args, keys, expected, reply, sentMs, answeredMs: this.scene.nowMs });
+      this.scene.emit('split', { args, keys, expected, reply, sentMs, repliedAtMs: this.scene.nowMs });
     });
   }
 

@@ -83,13 +83,13 @@ export class SubscribingClient {
         subscription.isClosed = true;
         return;
       }
-      const words = (reply as Reply[]).map(String);
-      if (words[0].endsWith('message')) {
-        const [name, number] = read(words);
+      const args = (reply as Reply[]).map(String);
+      if (args[0].endsWith('message')) {
+        const [name, number] = read(args);
         series.find((each) => each.name === name)?.numbers.push(number);
-      } else if (words[1] === 'result') {
+      } else if (args[1] === 'result') {
         subscription.readySinceMs = Math.min(subscription.readySinceMs, scene.nowMs);
-        if (!scene.areClientsStopped) change(words[0] === 'subscribe' ? 'UNSUBSCRIBE' : 'SUBSCRIBE');
+        if (!scene.areClientsStopped) change(args[0] === 'subscribe' ? 'UNSUBSCRIBE' : 'SUBSCRIBE');
       }
     };
     const link = new CommandLink(
@@ -118,15 +118,15 @@ export function missingIn(
   return publications
     .filter(
       (each) =>
-        each.topic === topic && each.isAnswered && each.sentMs > readySinceMs && !arrived.has(each.number),
+        each.topic === topic && each.hasReply && each.sentMs > readySinceMs && !arrived.has(each.number),
     )
     .map(({ number }) => number);
 }
 
 /** The name of a message's series, and its number. */
-function read([kind, ...words]: readonly string[]): [string, number] {
-  if (kind !== 'pmessage') return [`${words[0]} ${kind}`, Number(words[1])];
-  const [pattern, channel, text] = words;
+function read([kind, ...args]: readonly string[]): [string, number] {
+  if (kind !== 'pmessage') return [`${args[0]} ${kind}`, Number(args[1])];
+  const [pattern, channel, text] = args;
   if (pattern !== EVENTS) return [`${channel} ${pattern}`, Number(text)];
   const numberAt = channel.lastIndexOf(':') + 1;
   return [`${channel.slice(channel.indexOf(':') + 1, numberAt)} ${text}`, Number(channel.slice(numberAt))];

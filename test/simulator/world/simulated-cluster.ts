@@ -99,13 +99,13 @@ export class SimulatedCluster extends SimulatedWorld {
     const names = this.runningNames;
     const [first, ...others] = names;
     for (const name of others) this.meet(first, name);
-    let askedMs = this.nowMs;
+    let requestedAtMs = this.nowMs;
     this.untilAgreed(() => {
       if (names.every((name) => this.knows(name, names.length))) return true;
       // A node that started slowly may have missed the first MEET, and a handshake expires soon. So the operator
       // repeats it.
-      if (this.nowMs - askedMs >= MEET_AGAIN_MS) {
-        askedMs = this.nowMs;
+      if (this.nowMs - requestedAtMs >= MEET_AGAIN_MS) {
+        requestedAtMs = this.nowMs;
         for (const name of others) if (!this.isKnown(first, name)) this.meet(first, name);
       }
       return false;
@@ -136,9 +136,9 @@ export class SimulatedCluster extends SimulatedWorld {
 
   isConverged(): boolean {
     const names = this.runningNames;
-    const pictures = new Set(names.map((name) => this.picture(name)));
+    const viewTexts = new Set(names.map((name) => this.describeView(name)));
     return (
-      pictures.size === 1 &&
+      viewTexts.size === 1 &&
       names.every((name) => {
         const { view, replication } = this.cluster(name);
         return view.isServing && (replication.role === null || replication.role.link.isUp);
@@ -147,7 +147,7 @@ export class SimulatedCluster extends SimulatedWorld {
   }
 
   /** The roles and slot owners in one node's view, as text. */
-  picture(name: string): string {
+  describeView(name: string): string {
     return [...this.cluster(name).view.nodes]
       .map((node) => {
         const master = node.master === null ? '-' : this.nameOf(node.master.host);
@@ -160,7 +160,7 @@ export class SimulatedCluster extends SimulatedWorld {
   /** As {@link untilHolds}. The error shows the views of all nodes. */
   protected untilAgreed(condition: () => boolean, limitMs = DEFAULT_LIMIT_MS): void {
     this.untilHolds(condition, limitMs, () =>
-      this.runningNames.map((name) => this.picture(name)).join('\n\n'),
+      this.runningNames.map((name) => this.describeView(name)).join('\n\n'),
     );
   }
 

@@ -3,7 +3,7 @@ import { loadConfig } from '../../../src/base/config/config-file.js';
 import { ServerConfig } from '../../../src/base/config/server-config.js';
 import { composeDataServer, type DataService } from '../../../src/instance/launch/data-server.js';
 import { composeSentinelServer, type SentinelService } from '../../../src/instance/launch/sentinel-server.js';
-import type { ServiceParts } from '../../../src/instance/launch/service.js';
+import type { ServiceDependencies } from '../../../src/instance/launch/service.js';
 import { shutDownOnSignals } from '../../../src/instance/launch/signals.js';
 import { startService, type StartListener } from '../../../src/instance/launch/start-service.js';
 import { createLogger, type LogLevel } from '../../../src/base/log/logger.js';
@@ -25,7 +25,7 @@ export function startSimulatedService(
   const lines = loadConfig(config, process.disk, { path, standardInput: null, options: '' });
   const role = kind === 'sentinel' ? 'X' : 'M';
   const log = createLogger({ platform: process, level, file: '', role, format: 'redis' });
-  const compose: (parts: ServiceParts) => MemberService =
+  const compose: (parts: ServiceDependencies) => MemberService =
     kind === 'server' ? composeDataServer : composeSentinelServer;
   const onComposed = (service: MemberService): void => {
     shutDownOnSignals(service.server.shutdown, config, process.processes, log);

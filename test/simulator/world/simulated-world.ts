@@ -8,7 +8,7 @@
 import type { Cluster } from '../../../src/cluster/cluster.js';
 import { CommandLink } from '../../../src/client/command-link.js';
 import type { Reply } from '../../../src/client/reply.js';
-import { storeChecks } from '../../../src/data/keyspace/store/checks.js';
+import { storeChecks } from '../../../src/data/keyspace/store/memory-checks.js';
 import type { DataService } from '../../../src/instance/launch/data-server.js';
 import {
   VirtualWorld,
@@ -22,7 +22,7 @@ import type { MemberService } from './simulated-service.js';
 
 const DEFAULT_LIMIT_MS = 60_000;
 /** Interval between two evaluations of an expensive condition. */
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 export class SimulatedWorld {
   readonly virtualWorld: VirtualWorld;
@@ -197,7 +197,7 @@ export class SimulatedWorld {
     while (!condition()) {
       if (this.nowMs > endMs)
         throw new Error(`the condition did not hold within ${limitMs} ms:\n${describe()}`);
-      this.advance(LOOK_MS);
+      this.advance(POLL_INTERVAL_MS);
     }
   }
 

@@ -112,9 +112,9 @@ describe('the source tree', () => {
   it('leaves the kind of a durable group to its policies', () => {
     const folder = join(SOURCE, 'failover', 'durable');
     const kind =
-      /\b(electionTimeoutMs|isClusterNode|electsInShard|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
-    // steps.ts declares the facts that the policies read.
-    const core = readdirSync(folder).filter((name) => name.endsWith('.ts') && name !== 'steps.ts');
+      /\b(electionTimeoutMs|isClusterNode|usesShardElections|shardAddresses|cause|instanceof \w*(Policy|Campaign))\b|facts\.peers|peers\.length|\/policies\//;
+    // machine-types.ts declares the facts that the policies read.
+    const core = readdirSync(folder).filter((name) => name.endsWith('.ts') && name !== 'machine-types.ts');
     expect(core.filter((name) => kind.test(readFileSync(join(folder, name), 'utf8')))).toEqual([]);
   });
 
@@ -123,7 +123,7 @@ describe('the source tree', () => {
       sourceFiles(join(SOURCE, part)),
     );
     const declaring = parts.filter((file) => /const \w+_MS =/.test(readFileSync(file, 'utf8')));
-    expect(declaring.filter((file) => !file.endsWith('times.ts'))).toEqual([]);
+    expect(declaring.filter((file) => !/(timeouts|master-timings)\.ts$/.test(file))).toEqual([]);
   });
 
   it('hands backups their platform', () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { formatAddress, parseAddress } from '../../../src/client/address.js';
 import { ClientConnection, type ConnectionOptions } from '../../../src/client/connection.js';
 import { credentialsFromText } from '../../../src/client/credentials.js';
-import { KeptConnection } from '../../../src/client/kept-connection.js';
+import { ReusableConnection } from '../../../src/client/reusable-connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { MasterDiscoveryWorld } from './master-discovery-world.js';
 
@@ -177,7 +177,7 @@ test('addresses are parsed and formatted with brackets around IPv6', () => {
 
 test('a kept connection is new for the callback of a command that has failed with the old one', () => {
   const scene = new MasterDiscoveryWorld();
-  const kept = new KeptConnection(scene.client, scene.a.address, {}, 1000);
+  const kept = new ReusableConnection(scene.client, scene.a.address, {}, 1000);
   const first = kept.open();
   let second = first;
   first.ask(['PING'], () => (second = kept.open()));

@@ -5,7 +5,7 @@ import { ScriptedNetwork } from './scripted-network.js';
 
 const LIMIT_MS = 500;
 
-/** A connection with a command that waits. Each turn of its event loop takes `turnMs`. */
+/** A connection with a command that waits. Each turn of its event loop takes `queueSlotMs`. */
 function connect(isTls: boolean, turnMs: number) {
   const network = new ScriptedNetwork({ isTls });
   const waiting = new Set<{ dueMs: number; callback: () => void }>();

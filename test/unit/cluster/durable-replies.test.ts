@@ -78,7 +78,7 @@ describe('the reply OK to a CLUSTER command', () => {
       const { store } = cluster.cluster(name);
       const savedBefore = store.changesToSave;
       cluster.until(() => store.changesToSave > savedBefore);
-      expect(store.isBindingSaved).toBe(true);
+      expect(store.isSafeToSend).toBe(true);
       cluster.until(() => reply !== undefined);
       expect(reply).toBe('OK');
       cluster.losePower(name);
@@ -108,7 +108,7 @@ describe('the reply OK to a CLUSTER command', () => {
     cluster.start('m1');
     cluster.advance(100);
     const replies = pipeline(cluster, 'm1', ['CLUSTER ADDSLOTS 5']);
-    cluster.until(() => !cluster.cluster('m1').store.isBindingSaved);
+    cluster.until(() => !cluster.cluster('m1').store.isSafeToSend);
     cluster.advance(1);
     cluster.cluster('m1').actions.setMigrating(5 as Slot, cluster.cluster('m1').view.myself);
     expect(cluster.call('m1', 'CLUSTER', 'SAVECONFIG')).toBe('OK');
@@ -125,10 +125,10 @@ describe('the reply OK to a CLUSTER command', () => {
     const replies = pipeline(cluster, 'm1', ['MULTI', 'CLUSTER ADDSLOTS 5', 'EXEC', 'PING']);
     cluster.until(() => cluster.cluster('m1').view.myself.slots.size === 1);
     expect(cluster.call('m1', 'PING')).toBe('PONG');
-    expect(cluster.cluster('m1').store.isBindingSaved).toBe(false);
+    expect(cluster.cluster('m1').store.isSafeToSend).toBe(false);
     expect(replies).toEqual([]);
     cluster.until(() => replies.length === 4);
-    expect(cluster.cluster('m1').store.isBindingSaved).toBe(true);
+    expect(cluster.cluster('m1').store.isSafeToSend).toBe(true);
     expect(replies).toEqual(['OK', 'QUEUED', ['OK'], 'PONG']);
   });
 });

@@ -326,7 +326,7 @@ describe('a master that hands over before it shuts down', () => {
       {},
       { onConnect: () => undefined, onClose: () => replies.push('closed') },
     );
-    cluster.cluster('m1').replication.handOverWay.begin((problem) => {
+    cluster.cluster('m1').replication.switchoverStrategy.begin((problem) => {
       results.push(problem);
       cluster.processOf('m1').exit(0);
     });
@@ -340,7 +340,7 @@ describe('a master that hands over before it shuts down', () => {
 
   it('asks the next replica if the first one does not begin', () => {
     cluster.pause('r1-1');
-    cluster.cluster('m1').replication.handOverWay.begin((problem) => results.push(problem));
+    cluster.cluster('m1').replication.switchoverStrategy.begin((problem) => results.push(problem));
     cluster.until(() => results.length > 0, 3000);
     expect(results).toEqual([null]);
     expect(masterOfFirstSlot()).toContain('r1-2');
@@ -348,7 +348,7 @@ describe('a master that hands over before it shuts down', () => {
 
   it('says that it is still the master if no replica takes over', () => {
     for (const name of ['r1-1', 'r1-2']) cluster.pause(name);
-    cluster.cluster('m1').replication.handOverWay.begin((problem) => results.push(problem));
+    cluster.cluster('m1').replication.switchoverStrategy.begin((problem) => results.push(problem));
     cluster.until(() => results.length > 0, 6000);
     expect(results).toEqual(['no replica can take over']);
     expect(masterOfFirstSlot()).toEqual(['m1']);

@@ -65,10 +65,10 @@ describe('a new cluster', () => {
     for (const name of ['member', 'newcomer']) cluster.start(name, ['cluster-node-timeout 1000']);
     const { store, view } = cluster.cluster('member');
     cluster.advance(10_000);
-    store.saveBinding();
+    store.saveBeforeSending();
     cluster.meet('member', 'newcomer');
     cluster.advance(1200);
-    expect(store.isBindingSaved).toBe(false);
+    expect(store.isSafeToSend).toBe(false);
     const newcomer = toNodeId(cluster.id('newcomer'));
     cluster.until(() => view.find(newcomer)?.membership === 'member', 2000);
   });

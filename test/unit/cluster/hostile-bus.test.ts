@@ -64,7 +64,7 @@ function message(body: MessageBody, overrides: Partial<MessageHeader> = {}): Buf
       host: '',
       flags: 1,
       isServing: true,
-      handicap: 0,
+      electionPenalty: 0,
       isInPreferredZone: false,
       cannotWrite: false,
       shardElections: 'unsupported',

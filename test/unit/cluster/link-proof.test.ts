@@ -1,14 +1,23 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import type { Connection } from '../../../src/base/platform/platform.js';
-import { HEADER_BYTES, HeaderAt, PROTOCOL_VERSION, SIGNATURE } from '../../../src/cluster/bus/layout.js';
+import {
+  HEADER_BYTES,
+  HeaderOffset,
+  PROTOCOL_VERSION,
+  SIGNATURE,
+} from '../../../src/cluster/bus/wire-format.js';
 import { BusLink } from '../../../src/cluster/bus/link.js';
-import { isProofFrame, LinkProof, type BusSecrets } from '../../../src/cluster/bus/link-proof.js';
+import {
+  isAuthFrame,
+  LinkAuthenticator,
+  type BusSecrets,
+} from '../../../src/cluster/bus/link-authenticator.js';
 
 const MESSAGE = Buffer.alloc(HEADER_BYTES);
 MESSAGE.write(SIGNATURE, 'latin1');
-MESSAGE.writeUInt32BE(HEADER_BYTES, HeaderAt.totalLength);
-MESSAGE.writeUInt16BE(PROTOCOL_VERSION, HeaderAt.version);
+MESSAGE.writeUInt32BE(HEADER_BYTES, HeaderOffset.totalLength);
+MESSAGE.writeUInt16BE(PROTOCOL_VERSION, HeaderOffset.version);
 
 /** One end of a link. An initiator sends a message as soon as it may. Without secrets it is a node of Redis. */
 class End {
@@ -30,11 +39,11 @@ class End {
     } as unknown as BusSecrets;
     const handler = {
       onConnected: (link: BusLink) => (link.send(MESSAGE), link.flush()),
-      onMessage: (_: BusLink, bytes: Buffer) => void (this.receivedCount += Number(!isProofFrame(bytes))),
-      onGarbage: () => undefined,
+      onMessage: (_: BusLink, bytes: Buffer) => void (this.receivedCount += Number(!isAuthFrame(bytes))),
+      onProtocolError: () => undefined,
       onClosed: () => undefined,
     };
-    const proof = secrets === null ? null : new LinkProof(access, direction === 'to');
+    const proof = secrets === null ? null : new LinkAuthenticator(access, direction === 'to');
     this.link = new BusLink(direction, null, 0, handler, undefined, proof);
     const write = (bytes: Buffer): void => void this.written.push(bytes);
     this.link.attach({ write, destroy: () => undefined, bufferedBytes: 0 } as unknown as Connection);
@@ -42,7 +51,7 @@ class End {
   }
 
   get hasSentMessage(): boolean {
-    return this.written.some((bytes) => !isProofFrame(bytes));
+    return this.written.some((bytes) => !isAuthFrame(bytes));
   }
 
   /** Delivers the bytes of both ends until none are left. */

@@ -131,7 +131,7 @@ it('a former master that tells the epoch of its successor gets no stronger claim
   const former = cluster.seen('m2', 'm1');
   const { configEpoch } = former;
   const header = { masterId: cluster.id('m3'), configEpoch: toEpoch(100), currentEpoch: toEpoch(100) };
-  (cluster.cluster('m2').actions as OperatorActions)['parts'].ownership.handleEpochs(
+  (cluster.cluster('m2').actions as OperatorActions)['dependencies'].ownership.handleEpochs(
     former,
     header as MessageHeader,
   );

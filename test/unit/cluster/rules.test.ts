@@ -6,7 +6,7 @@ import { chooseMigration } from '../../../src/cluster/rules/migration-choice.js'
 import { ServingState } from '../../../src/cluster/rules/serving-state.js';
 import {
   applyClaims,
-  betterOwner,
+  newerOwner,
   claimedSlots,
   mustYieldEpoch,
   needsGreaterEpoch,
@@ -64,8 +64,8 @@ describe('a claim to a slot', () => {
     const holder = node('holder', holderEpoch ?? 0);
     const view = viewOf(node('me'), claimant, holder);
     if (holderEpoch !== null) give(view, holder, 7);
-    const { rebound } = applyClaims(view, claimant, toEpoch(epoch), bitmapOf(7));
-    expect(rebound).toBe(isGranted ? 1 : 0);
+    const { reassignedCount } = applyClaims(view, claimant, toEpoch(epoch), bitmapOf(7));
+    expect(reassignedCount).toBe(isGranted ? 1 : 0);
     expect(view.ownerOf(7 as Slot)).toBe(isGranted ? claimant : holder);
   });
 
@@ -74,7 +74,7 @@ describe('a claim to a slot', () => {
     const view = viewOf(node('me'), claimant, holder);
     give(view, holder, 7);
     view.importingFrom.set(7 as Slot, holder);
-    expect(applyClaims(view, claimant, toEpoch(9), bitmapOf(7)).rebound).toBe(0);
+    expect(applyClaims(view, claimant, toEpoch(9), bitmapOf(7)).reassignedCount).toBe(0);
   });
 
   it('gives an owner to an imported slot that has none', () => {
@@ -92,7 +92,7 @@ describe('a claim to a slot', () => {
     applyClaims(view, former, toEpoch(9), bitmapOf(8));
     expect(view.ownerOf(7 as Slot)).toBe(former);
     expect(claimedSlots(view, former)).toEqual(bitmapOf(8));
-    expect(applyClaims(view, taker, toEpoch(1), bitmapOf(7)).rebound).toBe(1);
+    expect(applyClaims(view, taker, toEpoch(1), bitmapOf(7)).reassignedCount).toBe(1);
     expect(view.ownerOf(7 as Slot)).toBe(taker);
   });
 
@@ -110,8 +110,8 @@ describe('a claim to a slot', () => {
     const [sender, owner] = [node('sender', 1), node('owner', 2)];
     const view = viewOf(node('me'), sender, owner);
     give(view, owner, 5);
-    expect(betterOwner(view, sender, toEpoch(1), bitmapOf(4, 5))).toBe(owner);
-    expect(betterOwner(view, sender, toEpoch(2), bitmapOf(4, 5))).toBeNull();
+    expect(newerOwner(view, sender, toEpoch(1), bitmapOf(4, 5))).toBe(owner);
+    expect(newerOwner(view, sender, toEpoch(2), bitmapOf(4, 5))).toBeNull();
   });
 });
 
@@ -211,7 +211,7 @@ describe('a vote', () => {
       configEpoch: toEpoch(2),
       slots: bitmapOf(2, 3),
       isForced: false,
-      mayAskAgain: false,
+      mayRepeatRequest: false,
     };
     return { view, request, master };
   }
@@ -263,7 +263,7 @@ describe('a vote', () => {
   it('is repeated in the same epoch for a replica that may ask again, and for no other one', () => {
     const { view, request, master } = situation();
     expect(decideVote(view, request, 10_000, TIMEOUT_MS)).toBeNull();
-    const again = { ...request, mayAskAgain: true };
+    const again = { ...request, mayRepeatRequest: true };
     const rival = replicaOf(view, master, 'rival');
     expect(decideVote(view, again, 10_001, TIMEOUT_MS)).toBeNull();
     expect(decideVote(view, { ...again, candidate: rival }, 10_001, TIMEOUT_MS)).toMatchObject({
@@ -275,7 +275,7 @@ describe('a vote', () => {
     const { view, request, master } = situation();
     expect(decideVote(view, request, 10_000, TIMEOUT_MS)).toBeNull();
     view.ledger.observe(toEpoch(8));
-    const next = { ...request, epoch: toEpoch(8), mayAskAgain: true };
+    const next = { ...request, epoch: toEpoch(8), mayRepeatRequest: true };
     const rival = replicaOf(view, master, 'rival');
     expect(decideVote(view, { ...next, candidate: rival }, 10_001, TIMEOUT_MS)).toMatchObject({
       why: 'voted-lately',
@@ -304,7 +304,7 @@ describe('a candidacy', () => {
     votesNeeded: 2,
     isManual: false,
     isRankCertain: false,
-    queue: 0,
+    queuePosition: 0,
     currentEpoch: toEpoch(7),
     rivalEpoch: toEpoch(7),
     betterRivalEpoch: toEpoch(7),
@@ -329,14 +329,14 @@ describe('a candidacy', () => {
   it('wins with votes of a majority in its epoch, and counts each voter once', () => {
     const candidacy = new StandardCandidacy(() => 0);
     candidacy.step(0, facts);
-    expect(candidacy.voted(voter('early'), toEpoch(9))).toBe(false);
+    expect(candidacy.onVote(voter('early'), toEpoch(9))).toBe(false);
     expect(candidacy.step(500, facts)).toEqual({ kind: 'ask' });
-    candidacy.asked(toEpoch(8));
-    expect(candidacy.voted(voter('a'), toEpoch(7))).toBe(false);
-    candidacy.voted(voter('a'), toEpoch(8));
-    candidacy.voted(voter('a'), toEpoch(8));
+    candidacy.onVotesRequested(toEpoch(8));
+    expect(candidacy.onVote(voter('a'), toEpoch(7))).toBe(false);
+    candidacy.onVote(voter('a'), toEpoch(8));
+    candidacy.onVote(voter('a'), toEpoch(8));
     expect(candidacy.step(501, facts)).toMatchObject({ kind: 'wait', why: 'votes' });
-    candidacy.voted(voter('b'), toEpoch(8));
+    candidacy.onVote(voter('b'), toEpoch(8));
     expect(candidacy.step(502, facts)).toEqual({ kind: 'won', epoch: 8n, votes: 2 });
   });
 
@@ -344,10 +344,10 @@ describe('a candidacy', () => {
     const candidacy = new StandardCandidacy(() => 0);
     candidacy.step(0, facts);
     candidacy.step(500, facts);
-    candidacy.asked(toEpoch(8));
-    candidacy.voted(voter('a'), toEpoch(8));
+    candidacy.onVotesRequested(toEpoch(8));
+    candidacy.onVote(voter('a'), toEpoch(8));
     expect(candidacy.step(2501, facts)).toEqual({ kind: 'wait', untilMs: 4501, why: 'expired' });
-    candidacy.voted(voter('b'), toEpoch(8));
+    candidacy.onVote(voter('b'), toEpoch(8));
     expect(candidacy.step(2600, facts)).toMatchObject({ why: 'expired' });
     expect(candidacy.step(4501, facts)).toMatchObject({ kind: 'scheduled' });
     expect(candidacy.voters.size).toBe(0);

@@ -26,7 +26,7 @@ class Shards {
   }
 
   get electing(): string[] {
-    return this.world.names.filter((name) => this.world.cluster(name).view.electsInShard);
+    return this.world.names.filter((name) => this.world.cluster(name).view.usesShardElections);
   }
 
   /** Waits until the shard acknowledges writes. */

@@ -19,7 +19,7 @@ function recorder(): { readonly connection: Connection; readonly writes: string[
 const SILENT: BusLinkHandler = {
   onConnected: () => undefined,
   onMessage: () => undefined,
-  onGarbage: () => undefined,
+  onProtocolError: () => undefined,
   onClosed: () => undefined,
 };
 

@@ -27,7 +27,7 @@ function header(overrides: Partial<MessageHeader> = {}): MessageHeader {
     host: '',
     flags: 0x11,
     isServing: false,
-    handicap: 0,
+    electionPenalty: 0,
     isInPreferredZone: false,
     cannotWrite: false,
     shardElections: 'unsupported',

@@ -6,7 +6,7 @@
  */
 import { toEpoch, type Epoch } from '../../../src/failover/epoch.js';
 import { Election } from '../../../src/failover/election.js';
-import type { ElectionAction, ElectionInput, ElectionFacts } from '../../../src/failover/election-steps.js';
+import type { ElectionAction, ElectionInput, ElectionFacts } from '../../../src/failover/election-types.js';
 import { toNodeId, type NodeId } from '../../../src/failover/identity.js';
 import { VoteLedger, type Vote } from '../../../src/failover/vote-ledger.js';
 
@@ -182,7 +182,7 @@ export class ElectionGroup {
         this.give(message.to, {
           kind: 'answer',
           voter: message.from.id,
-          askedEpoch: message.epoch,
+          requestedEpoch: message.epoch,
           vote: message.vote,
         });
         return;

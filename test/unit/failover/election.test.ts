@@ -1,12 +1,12 @@
 /** One election step by step, with the full list of actions after each input. */
 import { describe, expect, it } from 'vitest';
-import { Election, RIVAL_REQUEST_TIMEOUT_MS, STAND_SPACING_MS } from '../../../src/failover/election.js';
+import { Election, RIVAL_REQUEST_TIMEOUT_MS, CANDIDACY_SPACING_MS } from '../../../src/failover/election.js';
 import type {
   ElectionAction,
   ElectionInput,
   ElectionFacts,
   Elector,
-} from '../../../src/failover/election-steps.js';
+} from '../../../src/failover/election-types.js';
 import { LAST_EPOCH, toEpoch } from '../../../src/failover/epoch.js';
 import { toNodeId } from '../../../src/failover/identity.js';
 import { VoteLedger } from '../../../src/failover/vote-ledger.js';
@@ -88,7 +88,7 @@ class Bench {
       {
         kind: 'answer',
         voter: toNodeId(voter),
-        askedEpoch: this.election.requestedEpoch ?? toEpoch(0),
+        requestedEpoch: this.election.requestedEpoch ?? toEpoch(0),
         vote: { epoch: toEpoch(epoch), candidate: candidate === null ? null : toNodeId(candidate) },
       },
       nowMs,
@@ -138,7 +138,7 @@ describe('an election that is won', () => {
     const late: ElectionInput = {
       kind: 'answer',
       voter: B,
-      askedEpoch: toEpoch(0),
+      requestedEpoch: toEpoch(0),
       vote: { epoch: toEpoch(1), candidate: A },
     };
     expect(bench.step(late, 2, DOWN)).toEqual([]);
@@ -151,8 +151,8 @@ describe('the order of candidates', () => {
     const bench = new Bench(C);
     const around = { ...DOWN, peers: [elector('a'), elector('b')] };
     expect(bench.step('look', 0, around)).toEqual([]);
-    expect(bench.election.wakeAtMs).toBe(2 * STAND_SPACING_MS);
-    expect(bench.step('look', 2 * STAND_SPACING_MS, around)).toEqual(STOOD);
+    expect(bench.election.wakeAtMs).toBe(2 * CANDIDACY_SPACING_MS);
+    expect(bench.step('look', 2 * CANDIDACY_SPACING_MS, around)).toEqual(STOOD);
   });
 
   it('a candidate does not wait for unreachable or stock peers', () => {
@@ -169,7 +169,7 @@ describe('the order of candidates', () => {
     expect(bench.step({ kind: 'voted', candidate: A, epoch: toEpoch(1) }, 4, around)).toEqual([
       'delayed 20000',
     ]);
-    expect(bench.step('look', STAND_SPACING_MS, around)).toEqual([]);
+    expect(bench.step('look', CANDIDACY_SPACING_MS, around)).toEqual([]);
   });
 
   it('a sentinel waits for the vote request of an announced candidate, even before it agrees on the failure', () => {
@@ -197,7 +197,7 @@ describe('the order of candidates', () => {
     const around = { ...DOWN, peers: [elector('a'), elector('c')] };
     const bench = new Bench(B);
     bench.step('look', 0, around);
-    expect(bench.step('look', STAND_SPACING_MS, around)).toEqual(STOOD);
+    expect(bench.step('look', CANDIDACY_SPACING_MS, around)).toEqual(STOOD);
     expect(bench.step({ kind: 'rival-stands', rival: C }, 11, around)).toEqual([]);
     expect(bench.step({ kind: 'rival-stands', rival: A }, 12, around)).toEqual([
       'aborted rival 0/2',
@@ -211,7 +211,7 @@ describe('the order of candidates', () => {
     const around = { ...DOWN, peers: [elector('a'), elector('c')] };
     bench.step('look', 0, around);
     expect(bench.step('look', 3, { ...around, confirmed: false })).toEqual([]);
-    expect(bench.step('look', STAND_SPACING_MS, { ...around, confirmed: false })).toEqual([]);
+    expect(bench.step('look', CANDIDACY_SPACING_MS, { ...around, confirmed: false })).toEqual([]);
     expect(bench.election.wakeAtMs).toBeNull();
   });
 });

@@ -11,7 +11,7 @@ const FACTS: CandidateFacts = {
   votesNeeded: 2,
   isManual: false,
   isRankCertain: true,
-  queue: 0,
+  queuePosition: 0,
   currentEpoch: toEpoch(8),
   rivalEpoch: toEpoch(7),
   betterRivalEpoch: toEpoch(7),
@@ -23,7 +23,7 @@ function asking(): FastCandidacy {
   const candidacy = new FastCandidacy(() => 0);
   expect(candidacy.step(0, FACTS)).toEqual({ kind: 'scheduled', delayMs: 0, rank: 0 });
   expect(candidacy.step(0, FACTS)).toEqual({ kind: 'ask' });
-  candidacy.asked(toEpoch(8), 0);
+  candidacy.onVotesRequested(toEpoch(8), 0);
   return candidacy;
 }
 
@@ -38,14 +38,14 @@ describe('a fast candidacy', () => {
 
   it('waits a tenth of the timeout for each candidate that goes first, again when one has won or asked for votes', () => {
     const candidacy = new FastCandidacy(() => 0);
-    const third = { ...FACTS, queue: 2 };
+    const third = { ...FACTS, queuePosition: 2 };
     expect(candidacy.step(0, third)).toEqual({ kind: 'scheduled', delayMs: 200, rank: 0 });
     expect(candidacy.step(10, third)).toEqual({ kind: 'wait', untilMs: 200, why: 'delay' });
-    const second = { ...FACTS, queue: 1 };
+    const second = { ...FACTS, queuePosition: 1 };
     expect(candidacy.step(150, second)).toEqual({ kind: 'wait', untilMs: 250, why: 'delay' });
     const after = { ...second, currentEpoch: toEpoch(9) };
     expect(candidacy.step(160, after)).toEqual({ kind: 'wait', untilMs: 260, why: 'delay' });
-    expect(candidacy.step(170, { ...after, queue: 0 })).toEqual({ kind: 'ask' });
+    expect(candidacy.step(170, { ...after, queuePosition: 0 })).toEqual({ kind: 'ask' });
   });
 
   it('does not repeat its request in an epoch in which another candidate has asked, too', () => {
@@ -68,20 +68,20 @@ describe('a fast candidacy', () => {
     const candidacy = asking();
     expect(candidacy.step(99, FACTS)).toEqual({ kind: 'wait', untilMs: 100, why: 'votes' });
     expect(candidacy.step(100, FACTS)).toEqual({ kind: 'repeat', epoch: 8n });
-    candidacy.asked(toEpoch(8), 100);
+    candidacy.onVotesRequested(toEpoch(8), 100);
     expect(candidacy.step(101, FACTS)).toEqual({ kind: 'wait', untilMs: 300, why: 'votes' });
   });
 
   it('opens a new epoch when another candidate has done so, and counts only the votes of the new one', () => {
     const candidacy = asking();
-    expect(candidacy.voted(toNodeId('a'), toEpoch(8))).toBe(true);
+    expect(candidacy.onVote(toNodeId('a'), toEpoch(8))).toBe(true);
     expect(candidacy.step(100, { ...FACTS, currentEpoch: toEpoch(9) })).toEqual({ kind: 'ask' });
-    candidacy.asked(toEpoch(10), 100);
-    expect(candidacy.voted(toNodeId('b'), toEpoch(8))).toBe(false);
-    candidacy.voted(toNodeId('b'), toEpoch(10));
+    candidacy.onVotesRequested(toEpoch(10), 100);
+    expect(candidacy.onVote(toNodeId('b'), toEpoch(8))).toBe(false);
+    candidacy.onVote(toNodeId('b'), toEpoch(10));
     const later = { ...FACTS, currentEpoch: toEpoch(10) };
     expect(candidacy.step(101, later)).toMatchObject({ kind: 'wait', why: 'votes' });
-    candidacy.voted(toNodeId('a'), toEpoch(10));
+    candidacy.onVote(toNodeId('a'), toEpoch(10));
     expect(candidacy.step(102, later)).toEqual({ kind: 'won', epoch: 10n, votes: 2 });
   });
 
@@ -93,7 +93,7 @@ describe('a fast candidacy', () => {
   it('spreads its longest pause only while another candidate asks', () => {
     const candidacy = new FastCandidacy((bound) => bound / 2);
     candidacy.step(0, FACTS);
-    for (let count = 0; count < 6; count++) candidacy.asked(toEpoch(8), 0);
+    for (let count = 0; count < 6; count++) candidacy.onVotesRequested(toEpoch(8), 0);
     expect(candidacy.step(1, FACTS)).toMatchObject({ untilMs: 2026 });
     expect(candidacy.step(1, { ...FACTS, currentEpoch: toEpoch(9) })).toMatchObject({ untilMs: 3001 });
   });
@@ -107,7 +107,7 @@ describe('a fast candidacy', () => {
       const step = candidacy.step(nowMs, { ...FACTS, currentEpoch: toEpoch(epoch) });
       if (step.kind === 'wait') continue;
       if (step.kind === 'ask') epoch++;
-      candidacy.asked(toEpoch(epoch), nowMs);
+      candidacy.onVotesRequested(toEpoch(epoch), nowMs);
       longestPauseMs = Math.max(longestPauseMs, nowMs - askedMs);
       askedMs = nowMs;
     }

@@ -7,11 +7,11 @@ import type {
   LeadershipAction,
   LeadershipFacts,
   LeadershipInput,
-  LedReplica,
-} from '../../../src/failover/leadership-steps.js';
+  ObservedReplica,
+} from '../../../src/failover/leadership-types.js';
 
 /** A replica whose last INFO came at `infoAtMs`; `at` computes its age. */
-type Member = Omit<LedReplica, 'infoAgeMs'> & { infoAtMs: number | null };
+type Member = Omit<ObservedReplica, 'infoAgeMs'> & { infoAtMs: number | null };
 
 function member(name: string, facts: Partial<Member> = {}): Member {
   return {
@@ -60,7 +60,7 @@ function brief(actions: readonly LeadershipAction[]): string[] {
       case 'point':
       case 'advertise':
       case 'switch':
-      case 'hand-over':
+      case 'switchover':
         return `${action.do}! ${action.replica}`;
       case 'give-up':
         return action.noGoodReplica ? 'give up: no good replica' : 'give up';
@@ -268,7 +268,7 @@ describe('the promotion', () => {
   });
 
   it('a coordinated failover orders the live master to hand over, and cancels that after the timeout', () => {
-    leadership = new Leadership(toEpoch(7), 1000, 1000, 'hand-over');
+    leadership = new Leadership(toEpoch(7), 1000, 1000, 'switchover');
     change('x', { masterLinkUp: true });
     reportAll(1001);
     expect(step(1001)).toEqual([
@@ -277,7 +277,7 @@ describe('the promotion', () => {
       'hand-over! x',
       'awaiting-promotion',
     ]);
-    expect(step(11_001)).toEqual(['cancel-hand-over', 'aborted: promotion-failed', 'give up']);
+    expect(step(11_001)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
   });
 });
 
@@ -459,11 +459,11 @@ describe('in a durable group', () => {
   });
 
   it('the leader does not wait for a master that dies while it hands over', () => {
-    leadership = new Leadership(toEpoch(8), 2000, 2000, 'hand-over');
+    leadership = new Leadership(toEpoch(8), 2000, 2000, 'switchover');
     reportAll(2001);
     expect(step(2001)).toContain('hand-over! x');
     options.isMasterLost = true;
-    expect(step(3100)).toEqual(['cancel-hand-over', 'aborted: promotion-failed', 'give up']);
+    expect(step(3100)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
   });
 
   it('a replica that is no member is promoted only if the loss of writes is accepted', () => {

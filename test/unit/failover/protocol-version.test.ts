@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { VEDETTE_VERSION } from '../../../src/base/config/version.js';
-import { formatAnswer, type GroupAnswer } from '../../../src/failover/durable/answer.js';
+import { formatVoterStatus, type VoterStatus } from '../../../src/failover/durable/voter-status.js';
 import type { GroupMember, GroupRecord } from '../../../src/failover/durable/group-record.js';
 import { formatTerm, NO_MEMBER, NO_TERM } from '../../../src/failover/durable/term.js';
 import { formatVoteRequest, type VoteRequest } from '../../../src/failover/durable/voter.js';
 import { MIN_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../../src/failover/protocol-version.js';
-import { answerShape, requestShape } from '../../../src/member/peers/protocol.js';
+import { responseShape, requestShape } from '../../../src/member/peers/protocol.js';
 import { participationShape, recordShape } from '../../../src/replication/consistency/protocol.js';
-import { groupIntroduction } from '../../../src/replication/group/introduction.js';
+import { groupIntroduction } from '../../../src/replication/group/replconf-handlers.js';
 import { BareGroup } from '../../support/bare-group.js';
 
 // The messages of durable servers have no schema objects. `Required` makes a new field a type error here.
@@ -31,7 +31,7 @@ const record: Required<GroupRecord> = {
   away: [id],
   since: position,
 };
-const answer: Required<GroupAnswer> = {
+const answer: Required<VoterStatus> = {
   id,
   promised: term,
   isMaster: true,
@@ -94,9 +94,9 @@ function outline(schema: unknown): unknown {
 test('the messages change only with a decision on the protocol version', () => {
   const messages = [
     outline(requestShape),
-    outline(answerShape),
+    outline(responseShape),
     outline([recordShape, participationShape]),
-    formatAnswer(answer),
+    formatVoterStatus(answer),
     formatVoteRequest(voteRequest),
     formatVoteRequest({ ...voteRequest, leading: null }),
   ];

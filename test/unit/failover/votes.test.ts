@@ -33,8 +33,8 @@ describe('the vote ledger', () => {
 
   it('an own vote that was taken back can go to a rival once, unless a reply has named it', () => {
     const ledger = new VoteLedger();
-    const epoch = ledger.stand('untold', SELF)!;
-    expect(ledger.stand('told', SELF, epoch)).toBe(epoch);
+    const epoch = ledger.startCandidacy('untold', SELF)!;
+    expect(ledger.startCandidacy('told', SELF, epoch)).toBe(epoch);
     ledger.request('told', epoch, A);
     for (const subject of ['untold', 'told']) ledger.retract(subject, epoch);
     expect([A, B].map((rival) => ledger.request('untold', epoch, rival).granted)).toEqual([true, false]);
@@ -43,8 +43,11 @@ describe('the vote ledger', () => {
 
   it('a subject does not share an epoch in which it has a vote, or one that is past', () => {
     const ledger = new VoteLedger();
-    const epoch = ledger.stand('m', SELF);
-    expect([ledger.stand('m', SELF, epoch), ledger.stand('other', SELF, epoch)]).toEqual([2n, 3n]);
+    const epoch = ledger.startCandidacy('m', SELF);
+    expect([ledger.startCandidacy('m', SELF, epoch), ledger.startCandidacy('other', SELF, epoch)]).toEqual([
+      2n,
+      3n,
+    ]);
   });
 
   it('after a restart the vote of the restored epoch is used, and its candidate is not named', () => {
@@ -62,7 +65,7 @@ describe('the vote ledger', () => {
   it('a candidate opens a new epoch and has voted in it', () => {
     const ledger = new VoteLedger();
     ledger.observe(toEpoch(3));
-    expect(ledger.stand('m', SELF)).toBe(4n);
+    expect(ledger.startCandidacy('m', SELF)).toBe(4n);
     expect(ledger.request('m', toEpoch(4), A)).toEqual({
       raised: false,
       granted: false,
@@ -73,7 +76,7 @@ describe('the vote ledger', () => {
   it('there is no epoch after the last one', () => {
     const ledger = new VoteLedger();
     ledger.observe(LAST_EPOCH);
-    expect(ledger.stand('m', SELF)).toBeNull();
+    expect(ledger.startCandidacy('m', SELF)).toBeNull();
     expect(ledger.currentEpoch).toBe(LAST_EPOCH);
   });
 

@@ -1,6 +1,6 @@
 /** When members name `accept-loss`, and when they refuse it. The time is virtual. */
 import { expect, test } from 'vitest';
-import { refusalOfLoss } from '../../../src/member/decisions/accept-loss.js';
+import { acceptLossRefusal } from '../../../src/member/decisions/accept-loss.js';
 import { ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../support/served-calls.js';
@@ -8,7 +8,7 @@ import { call, formed, LIMIT_MS, restart, THREE, untilReady } from '../../suppor
 test('it is refused while a member with data is starting', () => {
   const waiting = reportOf('b:6379', { isInSync: false });
   for (const phase of ['running', 'retired'])
-    expect(refusalOfLoss(localViewOf(waiting, reportOf('c:6379', null, { phase })))).toContain(
+    expect(acceptLossRefusal(localViewOf(waiting, reportOf('c:6379', null, { phase })))).toContain(
       'c:6379 is starting',
     );
 });
@@ -16,8 +16,8 @@ test('it is refused while a member with data is starting', () => {
 test('the stale claim of a replaced master does not make the group available', () => {
   const stale = reportOf('a:6379', { isLeading: true, term: 5 });
   const latest = reportOf('b:6379', { isLeading: true, isInSync: false, term: 6 });
-  expect(refusalOfLoss(localViewOf(latest, stale))).toBeNull();
-  expect(refusalOfLoss(localViewOf(stale, latest))).toContain('b:6379 has more of the data');
+  expect(acceptLossRefusal(localViewOf(latest, stale))).toBeNull();
+  expect(acceptLossRefusal(localViewOf(stale, latest))).toContain('b:6379 has more of the data');
 });
 
 test('it is refused if a member with more of the data has returned since the last reports', () => {
@@ -32,7 +32,7 @@ test('it is refused if a member with more of the data has returned since the las
   // Only the members meet again, because the servers would elect b before the order is judged.
   world.virtualWorld.network.partition(['b/server'], ['c/server']);
   heal();
-  expect(world.order('c', 'accept-loss')).toContain('b:6379 has more of the data');
+  expect(world.adminCommand('c', 'accept-loss')).toContain('b:6379 has more of the data');
 });
 
 /** Gives b and c new disks, and lets the group stall. */
@@ -49,7 +49,7 @@ function afterTwoLostDisks(options: ServedOptions): ServedWorld {
 
 test('it is named if the replica and the witness lose their disks, so that the new replica cannot finish joining', () => {
   const world = afterTwoLostDisks({ members: ['a', 'b'], witnesses: ['c'] });
-  expect(world.notesOf('a').join()).toMatch(/No vote at b.*accept-loss a/);
+  expect(world.conditionsOf('a').join()).toMatch(/No vote at b.*accept-loss a/);
 });
 
 test('it names the last disk after the new ones have copied it, and works only there', () => {
@@ -64,9 +64,9 @@ test('it names the last disk after the new ones have copied it, and works only t
   }
   for (const host of others) world.start(host);
   world.advance(15_000);
-  expect(world.notesOf('a').join()).toMatch(new RegExp(`No vote at a.*accept-loss ${master}`));
-  expect(world.order('a', 'accept-loss')).toContain('name that member');
-  expect(world.order(master, 'accept-loss')).toBeNull();
+  expect(world.conditionsOf('a').join()).toMatch(new RegExp(`No vote at a.*accept-loss ${master}`));
+  expect(world.adminCommand('a', 'accept-loss')).toContain('name that member');
+  expect(world.adminCommand(master, 'accept-loss')).toBeNull();
   untilReady(world, THREE.members);
   expect(call(world, 'a', 'INCR', 'n')).toBe(2);
 });
@@ -77,7 +77,7 @@ test('a server without a vote is not taken for a voter while it is recovering', 
   world.losePower('b');
   world.start('b');
   world.advance(3000);
-  expect(world.notesOf('b').join()).toMatch(/No vote at b.*No answer from a/);
+  expect(world.conditionsOf('b').join()).toMatch(/No vote at b.*No answer from a/);
 });
 
 test('it is never named while a group forms, at whichever moment the servers of two members stand still', () => {
@@ -88,7 +88,8 @@ test('it is never named while a group forms, at whichever moment the servers of 
     world.until(() => servers().length === 2, LIMIT_MS);
     world.advance(delayMs);
     for (const server of servers()) server.pause();
-    const isNamed = () => THREE.members.some((host) => world.notesOf(host).join().includes('accept-loss'));
+    const isNamed = () =>
+      THREE.members.some((host) => world.conditionsOf(host).join().includes('accept-loss'));
     expect(world.holdsWithin(isNamed, 5000)).toBe(false);
   }
 });
@@ -100,7 +101,8 @@ test.each([THREE, { members: ['a', 'b'] }])(
       const world = formed(options);
       world.loseDisk(host);
       world.start(host);
-      const isNamed = () => options.members.some((each) => /To continue/.test(world.notesOf(each).join()));
+      const isNamed = () =>
+        options.members.some((each) => /To continue/.test(world.conditionsOf(each).join()));
       world.until(() => isNamed() || world.isReady(host), LIMIT_MS);
       expect(isNamed()).toBe(false);
     }
@@ -118,8 +120,8 @@ test.each([
     for (const host of [lost!, 'c']) world.loseDisk(host);
     for (const host of [lost!, 'c']) world.start(host, after);
     world.advance(5000);
-    expect(world.notesOf(left!).join()).toContain(`accept-loss ${left}`);
-    expect(world.order(left!, 'accept-loss')).toBeNull();
+    expect(world.conditionsOf(left!).join()).toContain(`accept-loss ${left}`);
+    expect(world.adminCommand(left!, 'accept-loss')).toBeNull();
     expect(call(world, left!, 'INCR', 'n')).toBe(2);
   }
 });

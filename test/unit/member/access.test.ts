@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { KeyspaceEvents } from '../../../src/base/config/keyspace-events.js';
-import { accessOfSource } from '../../../src/operations/migration/source/access.js';
+import { accessOfSource } from '../../../src/operations/migration/source/users-and-settings.js';
 import {
   DIRECTORY,
   PASSWORD,
@@ -178,7 +178,7 @@ describe('a change by command', () => {
     expect(tellsOfNewKeys()).toEqual([true, true, true]);
     expect(call(world, 'b', 'CONFIG', 'SET', EVENTS, 'EA')).toBe('OK');
     expect(tellsOfNewKeys()).toEqual([false, false, false]);
-    expect(world.order('b', 'revert', `setting ${EVENTS}`)).toBeNull();
+    expect(world.adminCommand('b', 'revert', `setting ${EVENTS}`)).toBeNull();
     expect(tellsOfNewKeys()).toEqual([true, true, true]);
   });
 
@@ -194,7 +194,7 @@ describe('a change by command', () => {
     expect(sizesAfter([follows, 'yes'])).toEqual([20, 20, 20]);
     expect(sizesAfter([size, '20mb'], ['maxmemory', '480mb'])).toEqual([20, 20, 20]);
     expect(call(world, 'b', 'CONFIG', 'SET', 'maxmemory', '30mb')).toBe('ERR');
-    expect(world.order('b', 'revert', `setting ${size}`)).toBeNull();
+    expect(world.adminCommand('b', 'revert', `setting ${size}`)).toBeNull();
     expect(sizesAfter(['maxmemory', '32mb'])).toEqual([2, 2, 2]);
   });
 
@@ -216,7 +216,7 @@ describe('a change by command', () => {
     const ask = connect(world, 'c', 16379);
     ask('AUTH', PASSWORD);
     expect(ask('CONFIG', 'SET', 'timeout', '77')).toBe('TRYAGAIN');
-    expect(world.order('c', 'revert', 'setting timeout')).toContain('nothing was changed');
+    expect(world.adminCommand('c', 'revert', 'setting timeout')).toContain('nothing was changed');
     expect(setting(world, 'c', 'timeout')).toBe('66');
   });
 
@@ -256,7 +256,7 @@ describe('a change by command', () => {
     [
       'dies in its transaction',
       [['INCR', 'n'], ['MULTI'], APP, ['EXEC']],
-      (world) => world.killPart('a', 'server'),
+      (world) => world.killComponent('a', 'server'),
     ],
   ])('is not sent twice if the master %s', (_how, commands, fail) => {
     const world = formed();
@@ -293,7 +293,7 @@ describe('a change by command', () => {
       world.advance(5000);
       restart(world, 'b');
       expect(setting(world, 'b', name)).toBe(value);
-      expect(world.order('b', 'revert', `setting ${name}`)).toBeNull();
+      expect(world.adminCommand('b', 'revert', `setting ${name}`)).toBeNull();
       expect(THREE.members.map((host) => setting(world, host, name))).toEqual([before, before, before]);
       expect(call(world, 'c', 'INCR', 'n')).toBe(1);
     },
@@ -320,7 +320,7 @@ describe('the file of --config', () => {
     call(world, 'a', 'ACL', 'DELUSER', 'leaked');
     restart(world, 'c', edited);
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'WRONGPASS']);
-    expect(world.order('c', 'revert', 'user leaked')).toBeNull();
+    expect(world.adminCommand('c', 'revert', 'user leaked')).toBeNull();
     expect(state('c')).toEqual(['300', 'WRONGPASS', 'OK']);
   });
 
@@ -356,7 +356,9 @@ describe('the file of --config', () => {
           expect(call(world, host, 'CONFIG', 'SET', 'timeout', line ?? '0')).toBe('OK');
           model.command(line ?? '0');
         } else if (kind === 'revert') {
-          expect(world.order(host, 'revert', 'setting timeout') ?? 'done').toMatch(/done|has no change/);
+          expect(world.adminCommand(host, 'revert', 'setting timeout') ?? 'done').toMatch(
+            /done|has no change/,
+          );
           model.revert();
         } else {
           restart(world, host, optionsWith(line));
@@ -404,7 +406,7 @@ test('the rights of the user default belong to the group, and its passwords to t
     );
   const ask = connect(world, 'a');
   expect([ask('AUTH', 'new'), ask('FLUSHALL'), logins()]).toEqual(['OK', 'NOPERM', ['new', 'new', 'new']]);
-  expect(world.order('b', 'revert', 'user default')).toBeNull();
+  expect(world.adminCommand('b', 'revert', 'user default')).toBeNull();
   expect([ask('FLUSHALL'), logins()]).toEqual(['OK', ['new', 'new', 'new']]);
 });
 
@@ -506,7 +508,7 @@ describe('a password that the group has given up', () => {
       [false, false, false],
       [true, true, true],
     ]);
-    expect(world.notesOf('a')).toEqual([
+    expect(world.conditionsOf('a')).toEqual([
       expect.stringContaining('c:6379 has a password that the group has retired'),
     ]);
     restart(world, 'b', undefined, [PASSWORD]);

@@ -71,7 +71,7 @@ describe.each([
     expect(call(world, 'b', 'INCR', 'n')).toBe(2);
     world.start('a');
     untilReady(world, THREE.members);
-    world.killPart(world.masters[0], 'server');
+    world.killComponent(world.masters[0], 'server');
     expect(call(world, 'a', 'INCR', 'n')).toBe(3);
     world.advance(1000);
     untilReady(world, THREE.members);

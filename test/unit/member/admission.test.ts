@@ -1,6 +1,6 @@
 /** Copied folders, clones and wrong lists: a slip at one member, or beside the group, leaves the group alone. */
 import { describe, expect, test } from 'vitest';
-import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
 
@@ -15,7 +15,7 @@ function withKey(options: ServedOptions = THREE): ServedWorld {
 }
 
 function copyAll(world: ServedWorld): void {
-  THREE.members.forEach((host, index) => copyFolder(world, host, COPIES.members[index]));
+  THREE.members.forEach((host, index) => copyDirectory(world, host, COPIES.members[index]));
 }
 
 function stop(world: ServedWorld, ...hosts: string[]): void {
@@ -29,7 +29,7 @@ function restart(world: ServedWorld, host: string, options: ServedOptions): void
 }
 
 function expectHeld(world: ServedWorld, host: string, note: RegExp): void {
-  expect(world.notesOf(host)).toContainEqual(expect.stringMatching(note));
+  expect(world.conditionsOf(host)).toContainEqual(expect.stringMatching(note));
   expect([world.serverOf(host), world.machine(host).member?.proxy]).toEqual([null, null]);
 }
 
@@ -48,8 +48,8 @@ describe('copies of all folders', () => {
     for (const host of ['x', 'y']) world.start(host, COPIES);
     world.advance(3000);
     for (const host of ['x', 'y']) expectHeld(world, host, SEPARATE);
-    expect(world.order('a', 'separate')).toMatch(/not started from a copied/);
-    expect(world.order('y', 'separate')).toBeNull();
+    expect(world.adminCommand('a', 'separate')).toMatch(/not started from a copied/);
+    expect(world.adminCommand('y', 'separate')).toBeNull();
     world.advance(3000);
     world.start('z', COPIES);
     untilReady(world, COPIES.members);
@@ -75,7 +75,7 @@ describe('copies of all folders', () => {
     formed(COPIES, world);
     formed(THREE, world);
     expectSeparate(world, 'x');
-    expect(world.notesOf('x')).toEqual([expect.stringMatching(/a:6379, which is running again/)]);
+    expect(world.conditionsOf('x')).toEqual([expect.stringMatching(/a:6379, which is running again/)]);
   });
 
   test('of a cluster become a separate cluster with the same slots', () => {
@@ -91,11 +91,11 @@ describe('copies of all folders', () => {
         .reduce((sum, host) => sum + Number(call(world, host, 'DBSIZE')), 0);
     for (const host of world.masters) call(world, host, 'SET', 'key', 'original');
     world.advance(2500);
-    original.members.forEach((host, index) => copyFolder(world, host, copies.members[index]));
+    original.members.forEach((host, index) => copyDirectory(world, host, copies.members[index]));
     for (const host of copies.members) world.start(host, copies);
     world.advance(1000);
     expectHeld(world, 'c4', SEPARATE);
-    expect(world.order('c4', 'separate')).toBeNull();
+    expect(world.adminCommand('c4', 'separate')).toBeNull();
     untilReady(world, copies.members);
     expect(sizeOf(copies)).toBe(1);
     for (const host of copies.members) call(world, host, 'FLUSHALL');
@@ -108,7 +108,7 @@ describe('copies of all folders', () => {
 describe('a copy of one folder', () => {
   test('gives empty members no way into the original group', () => {
     const world = withKey();
-    copyFolder(world, 'a', 'x');
+    copyDirectory(world, 'a', 'x');
     for (const host of COPIES.members) world.start(host, COPIES);
     world.advance(5000);
     expectHeld(world, 'x', SEPARATE);
@@ -117,10 +117,10 @@ describe('a copy of one folder', () => {
 
   test('of a single member does not lead its clients to the original', () => {
     const world = withKey({ members: ['a'] });
-    copyFolder(world, 'a', 'x');
+    copyDirectory(world, 'a', 'x');
     world.start('x', { members: ['x'] });
     world.advance(1000);
-    expect(world.order('x', 'separate')).toBeNull();
+    expect(world.adminCommand('x', 'separate')).toBeNull();
     untilReady(world, ['x']);
     expect([call(world, 'x', 'APPEND', 'key', '!'), call(world, 'a', 'GET', 'key')]).toEqual([9, 'original']);
   });
@@ -128,13 +128,13 @@ describe('a copy of one folder', () => {
   test('that has started in the place of a stopped member gives way when that one returns', () => {
     const world = withKey();
     stop(world, 'c');
-    copyFolder(world, 'c', 'x');
+    copyDirectory(world, 'c', 'x');
     world.start('x', { members: ['a', 'b', 'x'] });
     world.advance(3000);
     world.start('c');
     world.advance(3000);
     expectHeld(world, 'x', /copied from c:6379\. Stop this member, empty its data directory/);
-    expect(world.order('x', 'separate')).toMatch(/works in the original group/);
+    expect(world.adminCommand('x', 'separate')).toMatch(/works in the original group/);
     untilReady(world, THREE.members);
   });
 
@@ -144,7 +144,7 @@ describe('a copy of one folder', () => {
       const world = withKey();
       stop(world, original, copy);
       world.loseDisk(copy);
-      copyFolder(world, original, copy);
+      copyDirectory(world, original, copy);
       world.start(copy);
       world.advance(3000);
       expectHeld(world, copy, /which is still in the member list/);
@@ -159,7 +159,7 @@ describe('a copy of one folder', () => {
   test('under a new name gives the vote back only when the group can do without it', () => {
     const world = withKey();
     stop(world, 'c');
-    copyFolder(world, 'c', 'x');
+    copyDirectory(world, 'c', 'x');
     world.start('x', { members: ['a', 'b', 'x'] });
     untilReady(world, ['x']);
     stop(world, 'b');
@@ -174,7 +174,7 @@ describe('a copy of one folder', () => {
   test('under the same name does not start while the original is stopped, and is named a clone when it is back', () => {
     const world = withKey();
     stop(world, 'c');
-    copyFolder(world, 'c', 'clone');
+    copyDirectory(world, 'c', 'clone');
     world.start('clone', { ...THREE, self: 'c' });
     world.advance(5000);
     expectHeld(world, 'clone', /has a new address, or is a clone/);

@@ -3,20 +3,20 @@ import { expect, test, vi } from 'vitest';
 import { impairLink } from '../../simulator/serve/gray-faults.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { createLogger } from '../../../src/base/log/logger.js';
-import { Detours } from '../../../src/member/detours/detours.js';
+import { DetourNetwork } from '../../../src/member/detours/detours.js';
 import { tunnelHeader } from '../../../src/member/detours/tunnel.js';
 import { parseMemberNames, type MemberName } from '../../../src/member/model/member-list.js';
-import { Users } from '../../../src/member/model/users.js';
+import { InternalUsers } from '../../../src/member/model/users.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';
 
 const GROUP = { ...THREE, ...DEFAULT_TIMES };
 const notesIn = (world: ServedWorld): string =>
-  [...world.machines.keys()].flatMap((host) => world.notesOf(host)).join();
+  [...world.machines.keys()].flatMap((host) => world.conditionsOf(host)).join();
 
 function withSidecar() {
   const world = formed(GROUP);
-  const front = world.startFront('app', GROUP);
+  const front = world.startSidecarProxy('app', GROUP);
   world.until(() => front.isReady, LIMIT_MS);
   return { world, front, network: world.virtualWorld.network };
 }
@@ -49,12 +49,12 @@ test('a proxy changes its relay when that fails, and returns to the direct path'
   world.advance(500);
   network.partition('app', 'a');
   world.until(() => notesIn(world).includes('cannot reach a:16379'), 6000);
-  network.partition('app', world.notesOf('b').length > 0 ? 'b' : 'c');
+  network.partition('app', world.conditionsOf('b').length > 0 ? 'b' : 'c');
   expect(world.holdsWithin(() => !front.isReady, 4000)).toBe(false);
   network.heal();
   world.until(() => notesIn(world) === '', LIMIT_MS);
   expect(counter.problem).toBeNull();
-  expect(counter.longestWaitMs).toBeLessThan(2000);
+  expect(counter.maxLatencyMs).toBeLessThan(2000);
   expect(world.masters).toEqual(['a']);
 });
 
@@ -75,7 +75,7 @@ test("a member's own proxy goes through another member", () => {
   world.virtualWorld.network.partition('a', 'b');
   world.advance(8000);
   expect(counter.problem).toBeNull();
-  expect(counter.longestWaitMs).toBeLessThan(2000);
+  expect(counter.maxLatencyMs).toBeLessThan(2000);
 });
 
 test('a sidecar is ready through a failover, and not while it is cut off or the group is down', () => {
@@ -98,7 +98,7 @@ test("a tunnel needs the proxies' password, and leads only to a server of the gr
   const { secret } = JSON.parse(
     world.machine('a').process.disk.readFileSync('/data/member/member.json').toString(),
   ) as { secret: string };
-  const login = new Users(process.hash, () => ({ secret, other: null })).loginOf('proxy');
+  const login = new InternalUsers(process.hash, () => ({ secret, other: null })).loginOf('proxy');
   const outcomeOf = (header: Buffer): string => {
     let outcome = '';
     const connection = process.network.connect(
@@ -131,7 +131,7 @@ test('a master that accepts no new connection is replaced when a proxy needs one
   const world = formed(options);
   world.advance(3000);
   world.virtualWorld.network.impair([{ to: 'a', isOnlyForHandshakes: true }]);
-  world.startFront('front', options);
+  world.startSidecarProxy('front', options);
   const beganMs = world.nowMs;
   expect(call(world, 'front', 'INCR', 'n')).toBe(1);
   expect(world.nowMs - beganMs).toBeLessThan(5000);
@@ -143,9 +143,9 @@ test('searches for a path to an unresponsive server become rare, and do not end'
   const world = formed(GROUP);
   const platform = world.virtualWorld.createProcess('proxy', { host: 'app' });
   const log = createLogger({ platform, level: 'nothing', file: '', role: 'P', format: 'redis' });
-  const users = new Users(platform.hash, () => ({ secret: 'secret', other: null }));
+  const users = new InternalUsers(platform.hash, () => ({ secret: 'secret', other: null }));
   const relays = (): MemberName[] => parseMemberNames('a,b,c');
-  const detours = new Detours({ platform, network: platform.network, users, log, relays });
+  const detours = new DetourNetwork({ platform, network: platform.network, users, log, relays });
   for (const host of GROUP.members) world.virtualWorld.network.partition('app', host);
   const isUnreachable = vi.fn(() => true);
   detours.suspect({ host: 'a', port: 16379 }, isUnreachable);

@@ -91,7 +91,7 @@ test.each([
   (_, options, totalMs) => {
     const world = formed(options);
     const bystander = new ServedClient(world, `{${LOAD_TAG}}list`, () => ['a']);
-    bystander.patienceMs = LIMIT_MS;
+    bystander.timeoutMs = LIMIT_MS;
     for (const name of Object.keys(FINITE_LOADS) as FiniteLoadName[]) {
       world.advance(1000);
       const load = new FiniteLoad(world, 'b', name, totalMs);
@@ -145,7 +145,7 @@ describe.each([
   ['a cluster', CLUSTER],
 ])('in %s', (_, options) => {
   test.each<[string, number, (world: ServedWorld, host: string) => void]>([
-    ['dead process', 250, (world, host) => world.killPart(host, 'server')],
+    ['dead process', 250, (world, host) => world.killComponent(host, 'server')],
     ['silent machine', 700, (world, host) => world.losePower(host)],
     ['frozen server', TIMEOUT_FAILOVER_MS, (world, host) => serverProcess(world, host).pause()],
   ])('a %s is replaced within %i ms in the middle of a slow command', (_fault, limitMs, inflict) => {
@@ -241,7 +241,7 @@ test('a command that keeps all masters of a cluster busy runs once on each', () 
 
 test('SCRIPT KILL and a slow write work through a proxy without a member', () => {
   const world = charged(GROUP);
-  const front = world.startFront('front', GROUP);
+  const front = world.startSidecarProxy('front', GROUP);
   world.until(() => front.isReady, LIMIT_MS);
   const { send, ask } = connect(world, 'front');
   expect(ask('MSET', costlyKey(LOAD_TAG, 20_000), 'value')).toBe('OK');

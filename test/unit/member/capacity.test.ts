@@ -35,7 +35,7 @@ test(
     });
     expect(changeLayout(world, 'a', 1, SIX.slice(3))).toBeNull();
     world.advance(20_000);
-    expect(world.notesOf('d').join()).toContain('shard-1 does not move to d:6379');
+    expect(world.conditionsOf('d').join()).toContain('shard-1 does not move to d:6379');
     expect([layoutAt(world, 'a').shards[0].members.toSorted().join(), call(world, 'a', 'DBSIZE')]).toEqual([
       'a:6379,b:6379,c:6379',
       60,
@@ -52,7 +52,10 @@ test(
       world.start(host, { ...CACHE, maxMemoryBytes: (host === 'b' ? 5 : 16) * MB });
     untilReady(world, THREE.members);
     fill(world, 'a', 15, 100_000);
-    world.until(() => world.notesOf('b').join().includes('too little memory to become the master'), LIMIT_MS);
+    world.until(
+      () => world.conditionsOf('b').join().includes('too little memory to become the master'),
+      LIMIT_MS,
+    );
     world.advance(1000);
     for (const next of ['c', 'a', 'c']) {
       const [master] = world.masters;
@@ -83,7 +86,7 @@ test('a small member that has to take over evicts nothing, until all members are
     world.advance(3000);
     expect(call(world, 'b', 'DBSIZE')).toBe(61);
   }
-  expect(['b', 'c'].flatMap((host) => world.notesOf(host)).join()).toMatch(
+  expect(['b', 'c'].flatMap((host) => world.conditionsOf(host)).join()).toMatch(
     /too little memory|more data than its memory limit/,
   );
   world.kill('a');
@@ -150,7 +153,7 @@ test('the members lower no limit below the data, whoever asks', LIMIT, () => {
   expect(changeLayout(world, 'a', 2)).toBeNull();
   untilConverged(world, THREE.members);
   world.advance(2000);
-  expect(world.order('a', 'finish-layout')).toMatch(
+  expect(world.adminCommand('a', 'finish-layout')).toMatch(
     /shard-1 does not fit on a:6379: the data need about 1\d.* MB/,
   );
   expect(call(world, 'a', 'DBSIZE')).toBe(100);
@@ -173,7 +176,7 @@ test('a shorter list puts no more servers on a machine than its memory holds', L
   const world = formed(options);
   restartWith(world, THREE.members, options);
   world.until(
-    () => /4 servers and their data need about .* has 400 MB/.test(world.notesOf('a').join()),
+    () => /4 servers and their data need about .* has 400 MB/.test(world.conditionsOf('a').join()),
     LIMIT_MS,
   );
   world.advance(5000);

@@ -20,7 +20,7 @@ function formed(directives: string[] = [], members = THREE): ServedWorld {
   for (const host of members) world.start(host, { members, directives });
   untilReady(world, members);
   for (const host of members)
-    makeHarmful(world.serverOf(host)!.server, 'keys', () => world.killPart(host, 'server'));
+    makeHarmful(world.serverOf(host)!.server, 'keys', () => world.killComponent(host, 'server'));
   return world;
 }
 
@@ -135,8 +135,8 @@ test('the backlog follows the maxmemory in force, until the operator chooses its
 test.each([256, 1024, 4096, 65_535, 1_048_576])(
   'all visitors of a member fit into %i descriptors',
   (limit) => {
-    const { proxyClients, peerConnections, portConnections } = processLimits(limit, 2 ** 33);
-    expect(2 * proxyClients + peerConnections + portConnections + 96).toBeLessThanOrEqual(limit);
+    const { proxyClients, peerConnections, httpConnections } = processLimits(limit, 2 ** 33);
+    expect(2 * proxyClients + peerConnections + httpConnections + 96).toBeLessThanOrEqual(limit);
     expect(proxyClients).toBeGreaterThanOrEqual(Math.min(limit / 4, 10_000));
   },
 );

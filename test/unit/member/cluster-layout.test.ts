@@ -57,7 +57,7 @@ test('after the loss of most members the layout waits for accept-loss', LIMIT, a
   for (const host of added) world.start(host, optionsFor(next));
   giveList(world, next);
   world.until(
-    () => next.some((host) => world.notesOf(host).join().includes('The layout cannot change')),
+    () => next.some((host) => world.conditionsOf(host).join().includes('The layout cannot change')),
     LIMIT_MS,
   );
   expect(layoutAt(world, 'a').version).toBe(1);

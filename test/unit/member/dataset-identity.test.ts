@@ -1,12 +1,12 @@
 /** A group knows its dataset, and an empty, older or foreign one does not take its place. The time is virtual. */
 import { describe, expect, test } from 'vitest';
 import { infoFields } from '../../../src/client/info.js';
-import type { Sign } from '../../../src/member/model/dataset.js';
-import { compareDatasets } from '../../../src/replication/dataset/comparison.js';
+import type { DataEvidence } from '../../../src/member/model/dataset.js';
+import { compareDatasets } from '../../../src/replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../../src/replication/dataset/identity.js';
 import { identityInInfo } from '../../../src/replication/dataset/info-fields.js';
-import { readFiles, writeFiles } from '../../simulator/serve/damage.js';
-import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { readFiles, writeFiles } from '../../simulator/serve/file-corruption.js';
+import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import { DIRECTORY, PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { call, connect, formed, LIMIT_MS, NO_REPLY, THREE, untilReady } from '../../support/served-calls.js';
 import { vedette } from '../../support/sharded-operator.js';
@@ -79,10 +79,10 @@ describe('the identity of a group', () => {
     const world = formed();
     const known = identityAt(world, 'a');
     const members = ['x', 'y', 'z'];
-    for (const [index, host] of members.entries()) copyFolder(world, THREE.members[index], host);
+    for (const [index, host] of members.entries()) copyDirectory(world, THREE.members[index], host);
     for (const host of members) world.start(host, { members });
     world.advance(3000);
-    expect(world.order('x', 'separate')).toBeNull();
+    expect(world.adminCommand('x', 'separate')).toBeNull();
     untilReady(world, members);
     const clone = identityAt(world, 'x');
     expect(compareDatasets(clone, known).relation).toBe('unrelated');
@@ -95,7 +95,7 @@ describe('the identity of a group', () => {
     const { label } = identityAt(world, 'a');
     for (const host of ['b', 'c']) world.kill(host);
     world.advance(5000);
-    expect(world.order('a', 'accept-loss')).toBeNull();
+    expect(world.adminCommand('a', 'accept-loss')).toBeNull();
     start(world, 'b', 'c');
     const branch = expect.objectContaining({
       cause: 'accept-loss',
@@ -124,12 +124,17 @@ describe('the identity of a group', () => {
 describe('an empty group', () => {
   function afterLostVolumes(options: ServedOptions = THREE) {
     const world = formed(options);
-    world.startFront('app', THREE);
+    world.startSidecarProxy('app', THREE);
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
     const id = world.machine('a').member!.report.identity!.label.id;
     const origin = { dataset: id, branch: id };
-    const backupSign: Sign = { kind: 'backup', text: '/backup has 1 key.', location: '/backup', origin };
-    bootWithoutVolumes(world, { ...options, backupSign });
+    const backupEvidence: DataEvidence = {
+      kind: 'backup',
+      text: '/backup has 1 key.',
+      location: '/backup',
+      origin,
+    };
+    bootWithoutVolumes(world, { ...options, backupEvidence });
     return { world, id };
   }
 
@@ -171,9 +176,9 @@ describe('an empty group', () => {
   });
 
   test('waits while its backup location cannot be read, and starts when that is empty', () => {
-    const world = formed({ ...ONE, backupSign: { kind: 'unreadable', text: 'No access.' } });
+    const world = formed({ ...ONE, backupEvidence: { kind: 'unreadable', text: 'No access.' } });
     expect(attempt(world, 'a', 'INCR', 'n')).toBe('WITHHELD');
-    world.machine('a').member!.noteBackupSign(null);
+    world.machine('a').member!.setBackupEvidence(null);
     world.advance(500);
     expect(call(world, 'a', 'INCR', 'n')).toBe(1);
   });
@@ -183,8 +188,8 @@ describe('an empty group', () => {
     call(world, 'a', 'INCR', 'n');
     stop(world, ...THREE.members);
     const mounts = THREE.members.map((host) => diskOf(world, host).snapshot());
-    world.startFront('app', THREE);
-    bootWithoutVolumes(world, { ...THREE, backupSign: { kind: 'backup', text: 'It has keys.' } });
+    world.startSidecarProxy('app', THREE);
+    bootWithoutVolumes(world, { ...THREE, backupEvidence: { kind: 'backup', text: 'It has keys.' } });
     expect(attempt(world, 'app', 'GET', 'n')).toBe('WITHHELD');
     stop(world, ...THREE.members);
     for (const mount of mounts) mount();
@@ -195,7 +200,7 @@ describe('an empty group', () => {
   test('gets no command from a running sidecar, even if clients need no password', () => {
     const options = { members: ['a'], isOpenToClients: true };
     const world = formed(options);
-    world.startFront('app', options);
+    world.startSidecarProxy('app', options);
     const ask = connect(world, 'app', 6379, 5000);
     expect(ask('INCR', 'n')).toBe(1);
     bootWithoutVolumes(world, options);
@@ -209,11 +214,11 @@ describe('an empty group', () => {
 
   test('is refused by a sidecar that has restarted meanwhile, until the operator consents', async () => {
     const world = formed();
-    world.startFront('app', THREE, { directory: '/' });
+    world.startSidecarProxy('app', THREE, { directory: '/' });
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
     world.virtualWorld.host('app').powerLoss();
     bootWithoutVolumes(world, THREE);
-    const front = world.startFront('app', THREE, { directory: '/' });
+    const front = world.startSidecarProxy('app', THREE, { directory: '/' });
     world.advance(15_000);
     expect([front.isReady, attempt(world, 'app', 'GET', 'n')]).toEqual([false, NO_REPLY]);
     expect((await vedette(world, 'status a')).output).toMatch(/^AT RISK: Sidecars refuse.* adopt-sidecars a/);
@@ -229,9 +234,9 @@ describe('an empty group', () => {
       diskOf(world, 'b').put(`${DIRECTORY}/${name}`, 'data');
       for (const host of THREE.members) world.start(host, THREE);
       world.advance(5000);
-      expect(world.notesOf('a').join()).toContain(name);
+      expect(world.conditionsOf('a').join()).toContain(name);
       expect(world.machine('a').member?.report.group).toBeNull();
-      expect(world.order('c', 'start-empty')).toBeNull();
+      expect(world.adminCommand('c', 'start-empty')).toBeNull();
       untilReady(world, THREE.members);
       expect(diskOf(world, 'b').text(`${DIRECTORY}/${name}`)).toBe('data');
     },
@@ -245,8 +250,11 @@ test('the base of an AOF without its manifest prevents a founding, and outlasts 
   disk.put(`${DIRECTORY}/appendonlydir/${name}`, 'data');
   world.start('a', ONE);
   world.advance(3000);
-  expect([world.serverOf('a'), world.notesOf('a').join()]).toEqual([null, expect.stringContaining(name)]);
-  expect(world.order('a', 'start-empty')).toBeNull();
+  expect([world.serverOf('a'), world.conditionsOf('a').join()]).toEqual([
+    null,
+    expect.stringContaining(name),
+  ]);
+  expect(world.adminCommand('a', 'start-empty')).toBeNull();
   untilReady(world, ['a']);
   const aside = disk.list(DIRECTORY).find((each) => each.startsWith('damaged-'));
   expect(disk.text(`${DIRECTORY}/${aside}/${name}`)).toBe('data');
@@ -270,7 +278,10 @@ describe("a snapshot in a member's directory", () => {
     diskOf(world, 'a').put(PATH, foreignSnapshot());
     world.start('a');
     world.advance(3000);
-    expect([world.serverOf('a'), world.notesOf('a').join()]).toEqual([null, expect.stringContaining(PATH)]);
+    expect([world.serverOf('a'), world.conditionsOf('a').join()]).toEqual([
+      null,
+      expect.stringContaining(PATH),
+    ]);
     diskOf(world, 'a').rename(PATH, `${PATH}.old`);
     untilReady(world, ['a']);
   });
@@ -338,5 +349,5 @@ test('a single member does not start with a shorter AOF, even if its files look 
   writeFiles(world, 'a', new Map([...older, [`${log}.watermark`, watermark]]));
   world.start('a');
   world.advance(3000);
-  expect(world.notesOf('a').join()).toMatch(/lost synced writes.*vedette-check-aof --fix/);
+  expect(world.conditionsOf('a').join()).toMatch(/lost synced writes.*vedette-check-aof --fix/);
 });

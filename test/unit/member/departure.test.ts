@@ -1,7 +1,7 @@
 /** A member that the others do not list any more says that it has left only when they can do without its vote. */
 import { expect, test } from 'vitest';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
-import { patientStop } from '../../../src/apps/vedette/serve/patient-stop.js';
+import { gracefulStop } from '../../../src/apps/vedette/serve/graceful-stop.js';
 import { call, formed, LIMIT_MS, restart, THREE } from '../../support/served-calls.js';
 
 const STAYING = ['a', 'b', 'd'];
@@ -52,7 +52,7 @@ test('--stop-wait keeps a leaving member until the others can do without its vot
   const log = { notice: () => undefined, warning: () => undefined };
   const departingAtStop: boolean[] = [];
   expect(member!.isDeparting).toBe(true);
-  patientStop(process, member!, log as never, 3_600_000, () => departingAtStop.push(member!.isDeparting))();
+  gracefulStop(process, member!, log as never, 3_600_000, () => departingAtStop.push(member!.isDeparting))();
   world.until(() => departingAtStop.length > 0, LIMIT_MS);
   expect(departingAtStop).toEqual([false]);
 });

@@ -84,7 +84,7 @@ test('the users of --config count, also at a witness without that file', () => {
   expect(logins(world, 'word')).toEqual(['OK']);
   call(world, 'a', 'ACL', 'DELUSER', 'shop');
   expect(logins(world, 'word')).toEqual(['WRONGPASS']);
-  expect(world.order('a', 'revert', 'user shop')).toBeNull();
+  expect(world.adminCommand('a', 'revert', 'user shop')).toBeNull();
   expect(logins(world, 'word')).toEqual(['OK']);
   for (const host of 'ab') restart(world, host, WITH_WITNESS);
   expect(logins(world, 'word')).toEqual(['WRONGPASS']);

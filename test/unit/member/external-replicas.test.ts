@@ -39,9 +39,9 @@ test.each(['kill', 'losePower', 'terminate'] as const)(
     for (const replica of 'xy') untilFollowing(world, replica, master, 100);
     call(world, master, 'SET', 'key', 'new');
     world.advance(1500);
-    expect(world.parts.call('x', 'GET', 'key')).toBe('new');
+    expect(world.components.call('x', 'GET', 'key')).toBe('new');
     for (const host of 'bc') expect(listed(world, 'master-host', host)).toEqual([master]);
-    const member = world.parts.member('x');
+    const member = world.components.member('x');
     expect(member.fileText(member.configPath)).toContain(`replicaof ${master} 16379`);
   },
 );
@@ -49,26 +49,26 @@ test.each(['kill', 'losePower', 'terminate'] as const)(
 test('one that was down during the failover follows, although all members have restarted', () => {
   const world = formed();
   withReplicas({ x: [`replicaof ${world.virtualWorld.host('a').address} 16379`] }, world);
-  world.parts.kill('x');
+  world.components.kill('x');
   for (const host of 'abc') world.kill(host);
   for (const host of 'bc') world.start(host);
   const master = successor(world);
   world.advance(3000);
   expect(listed(world, 'flags')).toEqual(['s_down,slave,disconnected']);
-  world.parts.restart('x');
+  world.components.restart('x');
   untilFollowing(world, 'x', master, 2000);
 });
 
 test('a new master learns of a replica that it has never seen', () => {
   const world = formed({ members: ['a', 'b'], witnesses: ['c'] });
   world.kill('b');
-  withReplicas({ x: [] }, world).parts.kill('x');
+  withReplicas({ x: [] }, world).components.kill('x');
   world.advance(2000);
   world.start('b');
   untilReady(world, ['b']);
   world.terminate('a');
   expect(successor(world)).toBe('b');
-  world.parts.restart('x');
+  world.components.restart('x');
   untilFollowing(world, 'x', 'b');
 });
 
@@ -93,15 +93,15 @@ test('the member of a replaced master does not take a replica back', () => {
   world.virtualWorld.network.partition(['a'], ['b', 'c']);
   untilFollowing(world, 'x', successor(world));
   world.advance(10_000);
-  expect(world.parts.call('x', 'INFO', 'commandstats')).toContain('cmdstat_slaveof:calls=1,');
+  expect(world.components.call('x', 'INFO', 'commandstats')).toContain('cmdstat_slaveof:calls=1,');
 });
 
 test.each(['NO ONE', 'elsewhere 16379'])('REPLICAOF %s detaches one for good', (target) => {
   const world = withReplicas({ x: [] });
-  world.parts.call('x', 'REPLICAOF', ...target.split(' '));
+  world.components.call('x', 'REPLICAOF', ...target.split(' '));
   world.kill('a');
   world.advance(5000);
-  expect(world.parts.call('x', 'INFO', 'commandstats')).not.toContain('cmdstat_slaveof');
+  expect(world.components.call('x', 'INFO', 'commandstats')).not.toContain('cmdstat_slaveof');
   expect(listed(world, 'ip')).toEqual([]);
 });
 
@@ -109,7 +109,7 @@ test.each(['RESET *', 'FORGET mymaster x 6379', 'SET mymaster forget-after-milli
   'SENTINEL %s removes one that is gone',
   (line) => {
     const world = withReplicas({ x: [], y: [] });
-    world.parts.remove('x');
+    world.components.remove('x');
     world.advance(3000);
     expect(listed(world, 'ip').sort()).toEqual(['x', 'y']);
     sentinelCall(world, 'b', line);
@@ -134,7 +134,7 @@ test('one that refuses the members is named in the log, gets no login, and block
       .process.output.join()
       .match(/replica \S+ will not follow/g),
   ).toEqual(['replica x:6379 will not follow', 'replica y:6379 will not follow']);
-  expect(world.parts.service('x').server.statistics.aclDeniedAuth).toBe(0);
+  expect(world.components.service('x').server.statistics.aclDeniedAuth).toBe(0);
 });
 
 test('with a login for them, protected and open ones follow, and a wrong password is named', () => {
@@ -147,7 +147,7 @@ test('with a login for them, protected and open ones follow, and a wrong passwor
   const master = successor(world);
   call(world, master, 'SET', 'key', 'new');
   world.advance(3000);
-  const hasKey = (host: string) => world.parts.service(host).server.keyspace.databases[0].exists('key');
+  const hasKey = (host: string) => world.components.service(host).server.keyspace.databases[0].exists('key');
   expect(['x', 'y', 'z'].map(hasKey)).toEqual([true, false, true]);
   expect(world.machine(master).process.output.join('\n')).toMatch(/y:6379 will not follow.*WRONGPASS/);
 });

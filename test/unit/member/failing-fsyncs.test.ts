@@ -37,7 +37,8 @@ test.each([
   expect(call(world, 'a', 'INCR', 'n')).toBe(1);
   const repair = failFsyncs(world, 'a', code, path);
   writeFor(world, 'a', 15_000);
-  if (path === '') expect(world.notesOf('a')).toContainEqual(expect.stringMatching(/\ba cannot write to/));
+  if (path === '')
+    expect(world.conditionsOf('a')).toContainEqual(expect.stringMatching(/\ba cannot write to/));
   if (options !== ONE) expect(call(world, 'a', 'GET', 'n')).toBe('1');
   repair();
   expectRecovery(world, options);

@@ -1,20 +1,20 @@
 /** The rules by which members compare each other as masters. */
 import { expect, test } from 'vitest';
 import {
-  decideHandOver,
-  handicapOf,
-  isWorthNote,
+  decideSwitchover,
+  electionPenaltyOf,
+  isWorthReporting,
   weaknessesOf,
-  type Copy,
+  type ServerFitness,
 } from '../../../src/member/decisions/fitness.js';
 import type { MemberName } from '../../../src/member/model/member-list.js';
 
-type Traits = Partial<Copy['delaysMs'] & Copy>;
+type Traits = Partial<ServerFitness['delaysMs'] & ServerFitness>;
 
 function copy(
   name: string,
   { cpu = 0, disk = 0, distance = 0, link = 0, clock = 0, ...rest }: Traits = {},
-): Copy {
+): ServerFitness {
   return {
     name: name as MemberName,
     delaysMs: { cpu, disk, distance, link, clock },
@@ -40,13 +40,14 @@ test.each<[string, Traits, Traits, Traits, string?]>([
   ['a second weak machine hands over too', { cpu: 50 }, { cpu: 50, yieldedFor: 'cpu' }, {}, 'c'],
   ['a former master does not get the role back', { disk: 900 }, { yieldedFor: 'cpu' }, {}, 'c'],
 ])('%s', (_title, a, b, c, successor = undefined) => {
-  expect(decideHandOver(copy('a', a), [copy('b', b), copy('c', c)], [], () => true)?.successor).toBe(
+  expect(decideSwitchover(copy('a', a), [copy('b', b), copy('c', c)], [], () => true)?.successor).toBe(
     successor,
   );
 });
 
 test('an operator accepts only the weaknesses that the master had', () => {
-  const decide = (traits: Traits) => decideHandOver(copy('a', traits), [copy('b')], ['distance'], () => true);
+  const decide = (traits: Traits) =>
+    decideSwitchover(copy('a', traits), [copy('b')], ['distance'], () => true);
   expect(decide({ distance: 60 })).toBeNull();
   expect(decide({ distance: 60, disk: 900 })).toEqual({ successor: 'b', weakness: 'disk' });
 });
@@ -56,10 +57,13 @@ test('a starved member is not called distant', () => {
 });
 
 test('a worse priority ends the note about a distant replica', () => {
-  const isNoted = (priority: number) => isWorthNote('distance', copy('a', { priority }), [copy('b')], false);
+  const isNoted = (priority: number) =>
+    isWorthReporting('distance', copy('a', { priority }), [copy('b')], false);
   expect([100, 200, 0].map(isNoted)).toEqual([true, false, false]);
 });
 
 test('the handicap grows with the delay, up to the limit of the directive', () => {
-  expect([0, 5, 60, 1e9].map((distance) => handicapOf(copy('a', { distance })))).toEqual([0, 1, 4, 15]);
+  expect([0, 5, 60, 1e9].map((distance) => electionPenaltyOf(copy('a', { distance })))).toEqual([
+    0, 1, 4, 15,
+  ]);
 });

@@ -15,7 +15,7 @@ function moveAway(world: ServedWorld, host: string): void {
   world.virtualWorld.network.setLatency([host], others, 30);
 }
 
-const notesOf = (world: ServedWorld, host: string): string => world.notesOf(host).join(' ');
+const notesOf = (world: ServedWorld, host: string): string => world.conditionsOf(host).join(' ');
 
 test.each([
   ['group', 'kill', 'b', 'c'],
@@ -52,7 +52,7 @@ test.each(['is distant', 'is starved', 'has a slow disk'])(
     expect(world.masters).toEqual(['b']);
     expect(client.errors).toEqual([]);
     // A write waits for the running fsync, and then for its own.
-    expect(client.longestPauseMs).toBeLessThan(weakness === 'has a slow disk' ? 2100 : 1000);
+    expect(client.maxPauseMs).toBeLessThan(weakness === 'has a slow disk' ? 2100 : 1000);
   },
 );
 
@@ -107,5 +107,5 @@ test('a failover on disks that are known to be slow takes four fsyncs before tha
   world.kill('a');
   world.advance(10_000);
   expect(client.errors).toEqual([]);
-  expect(Math.round(client.longestPauseMs / 1050)).toBe(5);
+  expect(Math.round(client.maxPauseMs / 1050)).toBe(5);
 });

@@ -39,7 +39,7 @@ test.each([600_000, -600_000])(
     world.advance(10_000);
     expect(call(world, 'b', 'TTL', 'lock')).toBeCloseTo(50, -1);
     expect(end - seconds()).toBeCloseTo(50, -1);
-    expect(world.notesOf('b').join()).toContain(`600 s ${errorMs > 0 ? 'ahead of' : 'behind'}`);
+    expect(world.conditionsOf('b').join()).toContain(`600 s ${errorMs > 0 ? 'ahead of' : 'behind'}`);
   },
 );
 
@@ -67,7 +67,7 @@ function coldStart(order: string) {
 test.each(['ab', 'ba'])('a cold start of %s with disputed clocks waits for the third', (order) => {
   const world = coldStart(order);
   expect(world.masters).toEqual([]);
-  expect(world.notesOf('a').join()).toContain('clocks of the running members disagree');
+  expect(world.conditionsOf('a').join()).toContain('clocks of the running members disagree');
   world.start('c');
   expect(call(world, 'a', 'SET', 'lock', 'held', 'EX', '600')).toBe('OK');
   world.advance(10_000);

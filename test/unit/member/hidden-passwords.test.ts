@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { ServedWorld, DIRECTORY } from '../../simulator/serve/served-world.js';
-import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
-import { MemoryPlace } from '../../support/memory-place.js';
+import { ComponentLogFilter } from '../../../src/apps/vedette/serve/component-log-filter.js';
+import { MemoryBackupLocation } from '../../support/memory-backup-location.js';
 import { connect, THREE, untilReady } from '../../support/served-calls.js';
 import { SimulatedBackups } from '../../support/simulated-backups.js';
 
@@ -49,7 +49,7 @@ test('backups, the log and the stream to a replica have the data, and no passwor
   world.until(() => stream === '+OK\r\n', 1000);
   link.write(Buffer.from('PSYNC ? -1\r\n'));
   world.until(() => stream.includes('early-value'), 10_000);
-  const place = new MemoryPlace();
+  const place = new MemoryBackupLocation();
   const backups = new SimulatedBackups(virtualWorld, place, { password: GROUP });
   const follower = backups.follow({ mode: 'sentinel', seeds: [{ host: 'a', port: 26379 }] });
   await follower.untilCurrent();
@@ -66,7 +66,7 @@ test('backups, the log and the stream to a replica have the data, and no passwor
   ];
   const replies = commands.map((command) => ask(...command));
   expect(JSON.stringify(replies.at(-2))).toContain(hashOf(IN_TRANSACTION));
-  expect(world.order('a', 'rotate-secret')).toBeNull();
+  expect(world.adminCommand('a', 'rotate-secret')).toBeNull();
   await backups.pass(4000);
   await follower.untilCurrent();
   await follower.stop();
@@ -97,7 +97,7 @@ function hashOf(password: string): string {
 test.each([">>> 'user app on >hidden +nonsense'", "Error in user declaration '<hidden': no such password"])(
   'the log has no password of the line %s',
   (line) => {
-    const lines = new PartLines({ level: 'verbose', format: 'redis', hasMember: true });
-    expect(lines.shown('server', line, 0)).toMatch(/^(?!.*hidden).*user/);
+    const lines = new ComponentLogFilter({ level: 'verbose', format: 'redis', hasMember: true });
+    expect(lines.filter('server', line, 0)).toMatch(/^(?!.*hidden).*user/);
   },
 );

@@ -19,7 +19,7 @@ function lastShard(world: ServedWorld): string[] {
 }
 
 function connect(world: ServedWorld, name: string, host: string, port: number): VirtualClient {
-  const client = new VirtualClient(world.parts, name, { host, port });
+  const client = new VirtualClient(world.components, name, { host, port });
   const replies = client.codes(['AUTH', PASSWORD], `CLIENT SETNAME ${name}`, 'SELECT 0', 'INFO', 'PING');
   expect(replies).toEqual(['OK', 'OK', 'OK', expect.stringContaining('loading:0'), 'PONG']);
   return client;
@@ -49,7 +49,7 @@ test.each(['losePower', 'kill'] as const)(
       for (const master of masters) world[fault](master);
       world.advance(3000);
       expect(counter.problem).toBeNull();
-      return counter.longestWaitMs;
+      return counter.maxLatencyMs;
     });
 
     expect(cluster).toBeLessThan(2 * group);
@@ -75,7 +75,7 @@ test('two members of one shard serve after a cold start, also through a new side
   // A proxy that has just started waits a moment for each master.
   world.advance(1500);
   expectService(world, starting[0], PROXY_PORT);
-  const front = world.startFront('sidecar', CLUSTER);
+  const front = world.startSidecarProxy('sidecar', CLUSTER);
   world.until(() => front.isReady, 5000);
   expectService(world, 'sidecar', 6379);
 });
@@ -88,14 +88,14 @@ test('two shards on three machines survive the machine with both masters, and th
   const counter = new Counter(world, 'c');
   world.advance(1000);
   for (const port of [16379, 16399])
-    new VirtualClient(world.parts, `operator-${port}`, { host: 'a', port }).pipeline(
+    new VirtualClient(world.components, `operator-${port}`, { host: 'a', port }).pipeline(
       ['AUTH', PASSWORD],
       'CLUSTER FAILOVER',
     );
   world.advance(1500);
   world.losePower('a');
   world.advance(1500);
-  expect([counter.problem, counter.longestWaitMs < 1000]).toEqual([null, true]);
+  expect([counter.problem, counter.maxLatencyMs < 1000]).toEqual([null, true]);
   expectService(world, 'c', 6379);
   const log = world.machine('c').process.output.join('\n');
   expect(log).toContain(`The master of shard-2 is ${world.virtualWorld.host('a').address}:16399`);

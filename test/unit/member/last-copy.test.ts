@@ -17,7 +17,7 @@ function afterAcceptedLoss(): ServedWorld {
   world.loseDisk('b');
   for (const host of ['b', 'c']) world.start(host);
   world.advance(8000);
-  expect(world.order('c', 'accept-loss')).toBeNull();
+  expect(world.adminCommand('c', 'accept-loss')).toBeNull();
   untilReady(world, ['b', 'c']);
   return world;
 }

@@ -37,20 +37,20 @@ test('shards are added and removed under writes, and no memory limit shrinks bef
     untilConverged(world, members);
     expect(divisors()).toEqual([2, 2, 3]);
     moveSlots(world, 1, 3, 0, 4095);
-    expect(world.order('a', 'finish-layout')).toBeNull();
+    expect(world.adminCommand('a', 'finish-layout')).toBeNull();
     expect(divisors()).toEqual([3, 3, 3]);
 
     expect(changeLayout(world, 'a', 2)).toBeNull();
     world.advance(5000);
     expect(divisors()).toEqual([2, 2, 3]);
-    expect(world.order('a', 'finish-layout')).toContain('shard-3 has not been removed');
+    expect(world.adminCommand('a', 'finish-layout')).toContain('shard-3 has not been removed');
     moveSlots(world, 3, 1, 0, 4095);
     world.until(() => members.every((host) => directoriesAt(world, host).length === 2), LIMIT_MS);
-    expect(world.order('b', 'finish-layout')).toBeNull();
+    expect(world.adminCommand('b', 'finish-layout')).toBeNull();
     world.advance(5000);
   });
   expect(callShard(world, 'a', 1, 'CLUSTER', 'INFO')).toContain('cluster_known_nodes:6\r');
-  expect(members.flatMap((host) => world.notesOf(host))).toEqual([]);
+  expect(members.flatMap((host) => world.conditionsOf(host))).toEqual([]);
 });
 
 test('a member that was away does not take a removed shard for a new one with its number', () => {
@@ -70,7 +70,7 @@ test('a minority of the machines changes no layout, and a bad request is refused
   expect(changeLayout(world, 'a', 0)).toContain('must be from 1');
   expect(changeLayout(world, 'a', 2, ['a', 'b'])).toContain('needs 3 members');
   expect(changeLayout(world, 'a', 2, ['a', 'b', 'x'])).toContain('x:6379 is not in');
-  expect(world.order('a', 'change-layout', '[')).toContain('not valid');
+  expect(world.adminCommand('a', 'change-layout', '[')).toContain('not valid');
   const heal = world.virtualWorld.network.partition(['a'], ['b', 'c']);
   expect(changeLayout(world, 'a', 1)).toContain('most machines');
   expect(changeLayout(world, 'b', 3)).toBeNull();
@@ -103,7 +103,7 @@ test('all shards move to other machines, and each keeps three copies meanwhile',
   const all = [...members, 'd', 'e', 'f'];
   useList(world, all);
   untilReady(world, all);
-  expect(world.notesOf('a').join()).toContain('No shard is placed on d:6379');
+  expect(world.conditionsOf('a').join()).toContain('No shard is placed on d:6379');
   const copiesOf = (shard: number): number =>
     all.filter((host) => (world.serverOf(host, shard)?.server.keyspace.databases[0].size ?? 0) > 0).length;
   whileWriting(world, 'd', () => {

@@ -26,7 +26,7 @@ test('a member that returns gets only the last changes, also after all have rest
   const group = withUsers(...Array.from({ length: 50 }, (_, index) => `user${index}`));
   group.set(0, 'user0');
   group.settle();
-  group.members[0].ledger.forget(Math.floor(group.members[0].platform.clock.nowMs()), () => false);
+  group.members[0].ledger.purgeTombstones(Math.floor(group.members[0].platform.clock.nowMs()), () => false);
   group.set(0, 'missed', 'on');
   group.settle([0, 1]);
   for (const index of [0, 1, 2]) group.powerCycle(index);

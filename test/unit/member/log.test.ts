@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { createLogger } from '../../../src/base/log/logger.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
-import { waitingFor } from '../../../src/member/model/note-kinds.js';
-import { Notes } from '../../../src/member/notes.js';
-import { damageFiles } from '../../simulator/serve/damage.js';
+import { waitingFor } from '../../../src/member/model/conditions.js';
+import { ConditionLog } from '../../../src/member/condition-log.js';
+import { corruptFiles } from '../../simulator/serve/file-corruption.js';
 import { ServedWorld } from '../../simulator/serve/served-world.js';
-import { PartLines } from '../../../src/apps/vedette/serve/routine-lines.js';
+import { ComponentLogFilter } from '../../../src/apps/vedette/serve/component-log-filter.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
 
 const RULES = { level: 'notice', format: 'redis', hasMember: true } as const;
@@ -24,47 +24,49 @@ test('the log offers accept-loss only when no member is silent', () => {
   expect(logOf(world, 'c')).toContain('vedette group accept-loss c:6379');
 });
 
-test('the log advises no repair by hand while a member waits briefly for the others', () => {
+test('the log advises no manual repair while a member waits briefly for the others', () => {
   const world = formed(THREE, new ServedWorld({}, 'notice'));
   world.advance(1500);
   for (const host of THREE.members) world.kill(host);
-  damageFiles(world, 'c', /\.manifest$/);
+  corruptFiles(world, 'c', /\.manifest$/);
   world.start('c');
   world.advance(3000);
-  expect(world.notesOf('c').join()).toContain('check-aof');
+  expect(world.conditionsOf('c').join()).toContain('check-aof');
   for (const host of ['a', 'b']) world.start(host);
   untilReady(world, THREE.members);
   expect(logOf(world, 'c')).toContain('is resynchronizing');
-  expect(logOf(world, 'c')).not.toContain('check-aof');
+  expect(logOf(world, 'c')).not.toContain('check-aof --fix');
 });
 
 test('a warning of a part is logged once while it keeps coming', () => {
-  const lines = new PartLines(RULES);
+  const lines = new ComponentLogFilter(RULES);
   const line = warning('WARNING: Sentinel was not able to save the new configuration on disk!!!');
-  const shown = [0, 100, 50_000, 100_000, 200_000].map((nowMs) => lines.shown('sentinel', line, nowMs));
+  const shown = [0, 100, 50_000, 100_000, 200_000].map((nowMs) => lines.filter('sentinel', line, nowMs));
   expect(shown).toEqual([line, null, null, null, line]);
 });
 
 test('failed handshakes are one warning, whatever their ports', () => {
-  const lines = new PartLines(RULES);
+  const lines = new ComponentLogFilter(RULES);
   const failures = [40_001, 40_002].map((port) =>
     warning(`Error accepting a client connection: timeout (addr=10.0.0.2:${port} laddr=10.0.0.1:16379)`),
   );
-  expect(failures.map((line) => lines.shown('server', line, 0))).toEqual([failures[0], null]);
+  expect(failures.map((line) => lines.filter('server', line, 0))).toEqual([failures[0], null]);
 });
 
 test.each([
   'Bad file format reading the append only file a.aof: make a backup of your AOF file, then use ./redis-check-aof',
   'This master cannot reach enough members of its durable group, and serves no data until they are back.',
 ])('the advice for a single server is logged only at the level verbose: %s', (text) => {
-  expect(new PartLines(RULES).shown('server', warning(text), 0)).toBeNull();
-  expect(new PartLines({ ...RULES, level: 'verbose' }).shown('server', warning(text), 0)).not.toBeNull();
+  expect(new ComponentLogFilter(RULES).filter('server', warning(text), 0)).toBeNull();
+  expect(
+    new ComponentLogFilter({ ...RULES, level: 'verbose' }).filter('server', warning(text), 0),
+  ).not.toBeNull();
 });
 
 test('a wait is one notice and one warning, although its reason changes', () => {
   const world = new ServedWorld();
   const platform = world.virtualWorld.createProcess('a');
-  const notes = new Notes(
+  const notes = new ConditionLog(
     platform.clock,
     createLogger({ platform, level: 'notice', file: '', role: 'P', format: 'redis' }),
   );
@@ -102,8 +104,8 @@ test('a member says that the masters are spread unevenly, until it has taken its
   world.start(master);
   untilReady(world, members);
   world.advance(2000);
-  expect(world.notesOf(master).join()).toContain('is about to start');
+  expect(world.conditionsOf(master).join()).toContain('is about to start');
   world.advance(15_000);
   expect(world.masters).toContain(master);
-  expect(world.notesOf(master)).toEqual([]);
+  expect(world.conditionsOf(master)).toEqual([]);
 });

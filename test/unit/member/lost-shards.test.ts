@@ -1,7 +1,7 @@
 /** Every loss in a sharded group has a way out, which states its extent and destroys no further copy. The time is virtual. */
 import { expect, test } from 'vitest';
-import { SET_ASIDE_RETENTION_MS } from '../../../src/member/times.js';
-import { hasExpired } from '../../../src/member/decisions/removal.js';
+import { SET_ASIDE_RETENTION_MS } from '../../../src/member/timeouts.js';
+import { hasExpired } from '../../../src/member/decisions/shard-removal.js';
 import { ShardDirectories } from '../../../src/member/directory/shard-directories.js';
 import { DIRECTORY, processName, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { call, formed, LIMIT_MS, untilReady } from '../../support/served-calls.js';
@@ -88,7 +88,7 @@ test('a machine that was replaced in its absence keeps its files for a time', LI
   world.kill('c');
   expect((await vedette(world, 'group rebalance a --members a,b,d')).status).toBe(0);
   world.start('c');
-  world.until(() => world.notesOf('c').join().includes('keeps the files of a removed server'), LIMIT_MS);
+  world.until(() => world.conditionsOf('c').join().includes('keeps the files of a removed server'), LIMIT_MS);
   expect(directoriesAt(world, 'c')).toEqual(['shard-1.removed']);
   const ages = [SET_ASIDE_RETENTION_MS - 1, SET_ASIDE_RETENTION_MS];
   expect([...ages.map((ageMs) => hasExpired(0, ageMs, true)), hasExpired(0, Infinity, false)]).toEqual([
@@ -107,7 +107,9 @@ test('saved writes and files of an operator outlast the expiry of a removed serv
     disk.put(`${removed}/${name}`, 'data');
   const { member, process } = world.machine('a');
   const { config } = member!['settings'];
-  new ShardDirectories(process, member!['folder'], DIRECTORY, config, member!['log']).reconcile(true);
+  new ShardDirectories(process, member!['memberDirectory'], DIRECTORY, config, member!['log']).reconcile(
+    true,
+  );
   // The deletion does not block the member.
   expect(disk.status(removed)).not.toBeNull();
   world.until(() => disk.status(removed) === null, LIMIT_MS);

@@ -38,7 +38,7 @@ test('a shard comes and goes while the other members and their servers keep runn
   // Kubernetes may stop a pod before or after the file reaches the others.
   for (const host of 'jk') world.terminate(host);
   changeTo(NINE);
-  world.until(() => NINE.every((host) => world.notesOf(host).length === 0), LIMIT_MS);
+  world.until(() => NINE.every((host) => world.conditionsOf(host).length === 0), LIMIT_MS);
   world.until(() => reportOf('l').phase === 'retired', LIMIT_MS);
   expect(NINE.filter((host, index) => world.serverOf(host) !== servers[index])).toEqual([]);
 }, 120_000);

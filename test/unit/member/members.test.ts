@@ -1,7 +1,7 @@
 /** Members of `vedette serve` in virtual time: their formation, the operator's mistakes, and single procedures. */
 import { describe, expect, test } from 'vitest';
 import { ServedClient } from '../../simulator/serve/served-client.js';
-import { findLostWrite } from '../../simulator/serve/served-rules.js';
+import { findLostWrite } from '../../simulator/serve/find-lost-write.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { basicServerLines } from '../../simulator/world/simulated-sentinels.js';
 import { startSimulatedService } from '../../simulator/world/simulated-service.js';
@@ -32,7 +32,7 @@ describe('a formation', () => {
     const world = new ServedWorld();
     for (const host of ['b', 'c']) world.start(host, THREE);
     world.advance(5000);
-    expect(world.notesOf('b')).toEqual([expect.stringMatching(/^Waiting for a:6379/)]);
+    expect(world.conditionsOf('b')).toEqual([expect.stringMatching(/^Waiting for a:6379/)]);
     expect(world.serverOf('b')).toBeNull();
     const startMs = world.nowMs;
     world.start('a', THREE);
@@ -60,7 +60,7 @@ describe('a formation', () => {
     const options = { ...THREE, directives: ['repl-diskless-sync-delay 6'] };
     for (const host of THREE.members) world.start(host, options);
     world.advance(5000);
-    expect([world.isReady('a'), world.notesOf('a')]).toEqual([
+    expect([world.isReady('a'), world.conditionsOf('a')]).toEqual([
       false,
       ['The group waits, because too few replicas are in sync with a.'],
     ]);
@@ -97,7 +97,7 @@ describe('a formation', () => {
     for (const host of ['a', 'b']) world.start(host, THREE);
     world.start('c', options, [password]);
     world.advance(3000);
-    expect(world.notesOf('a')).toEqual([expect.stringMatching(note)]);
+    expect(world.conditionsOf('a')).toEqual([expect.stringMatching(note)]);
     expect(world.masters).toEqual([]);
   });
 });
@@ -115,13 +115,15 @@ describe('a formed group', () => {
     world.start('c');
     world.advance(8000);
     expect(world.masters).toEqual([]);
-    expect(world.notesOf('a')).toContainEqual(expect.stringContaining('vedette group accept-loss c:6379'));
-    expect(world.notesOf('a')).toContain('a:6379 has no data, and waits for a master.');
-    expect(world.order('a', 'accept-loss')).toMatch(/c:6379 has more of the data/);
-    expect(world.order('c', 'accept-loss')).toBeNull();
+    expect(world.conditionsOf('a')).toContainEqual(
+      expect.stringContaining('vedette group accept-loss c:6379'),
+    );
+    expect(world.conditionsOf('a')).toContain('a:6379 has no data, and waits for a master.');
+    expect(world.adminCommand('a', 'accept-loss')).toMatch(/c:6379 has more of the data/);
+    expect(world.adminCommand('c', 'accept-loss')).toBeNull();
     untilReady(world, THREE.members);
     expect(call(world, 'b', 'GET', 'key')).toBe('kept');
-    expect(world.order('a', 'accept-loss')).toMatch(/the group is available/);
+    expect(world.adminCommand('a', 'accept-loss')).toMatch(/the group is available/);
   });
 
   test.each([
@@ -134,9 +136,9 @@ describe('a formed group', () => {
     world.advance(2500);
     for (const host of THREE.members) world.losePower(host);
     for (const host of hosts) world.start(host, options);
-    const isNamed = () => world.notesOf('c').some((note) => note.includes('accept-loss b:6379'));
+    const isNamed = () => world.conditionsOf('c').some((note) => note.includes('accept-loss b:6379'));
     world.until(isNamed, LIMIT_MS);
-    expect(world.order('b', 'accept-loss')).toBeNull();
+    expect(world.adminCommand('b', 'accept-loss')).toBeNull();
     untilReady(world, hosts);
     expect(call(world, 'c', 'GET', 'key')).toBe('kept');
   });
@@ -192,7 +194,7 @@ describe('a formed group', () => {
     expect(['new', PASSWORD].map((password) => connect(world, 'b')('AUTH', password))).toEqual(['OK', 'OK']);
     for (const host of ['a', 'b']) world.machine(host).passwords = ['new'];
     world.advance(500);
-    world.killPart('a', 'server');
+    world.killComponent('a', 'server');
     expect(ask('INCR', 'n')).toBe(1);
     expect([connect(world, 'b')('AUTH', PASSWORD), connect(world, 'b', 26379)('AUTH', PASSWORD)]).toEqual([
       'WRONGPASS',
@@ -215,7 +217,7 @@ describe('a formed group', () => {
     world.losePower('a');
     expect(world.holdsWithin(() => !world.isReady('b') || !world.isReady('c'), 10_000)).toBe(false);
     world.start('a');
-    world.killPart('c', 'server');
+    world.killComponent('c', 'server');
     world.advance(50);
     expect(world.isReady('c')).toBe(false);
     untilReady(world, THREE.members);
@@ -227,7 +229,7 @@ describe('a formed group', () => {
     const [master] = world.masters;
     const client = new ServedClient(world, 'list', () => THREE.members.filter((host) => host !== master));
     world.advance(3000);
-    world.killPart(master, 'server');
+    world.killComponent(master, 'server');
     world.advance(20);
     world.until(() => world.masters.some((host) => host !== master), 900);
     expect(THREE.members.filter((host) => !world.isReady(host))).toEqual([master]);
@@ -238,7 +240,7 @@ describe('a formed group', () => {
   test('ends a member whose server keeps dying', () => {
     const world = formed();
     world.until(() => {
-      world.killPart('b', 'server');
+      world.killComponent('b', 'server');
       return !world.isRunning('b');
     }, LIMIT_MS);
     expect(world.machine('b').failure?.code).toBe('PART_FAILED');
@@ -246,7 +248,7 @@ describe('a formed group', () => {
 
   test('serves through a proxy that is no member', () => {
     const world = formed();
-    const front = world.startFront('front', THREE);
+    const front = world.startSidecarProxy('front', THREE);
     world.until(() => front.isReady, 1000);
     expect([connect(world, 'front')('INCR', 'n'), call(world, 'front', 'INCR', 'n')]).toEqual(['NOAUTH', 1]);
   });

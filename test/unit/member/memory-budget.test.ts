@@ -20,7 +20,7 @@ function writerAt(world: ServedWorld, host: string): (megabytes: number) => void
 /** From now on the server's process has this size, plus the stream that it keeps for lagging replicas. */
 function limitMemory(world: ServedWorld, host: string, residentMegabytes: number): void {
   const { server, replication } = world.serverOf(host)!;
-  const figures = world.parts.member(host).process.memoryFigures;
+  const figures = world.components.member(host).process.memoryFigures;
   figures.containerBytes = 512 * MB;
   server.platform.memory.residentBytes = () =>
     residentMegabytes * MB + replication.history.stream.backlog!.overflowBytes;

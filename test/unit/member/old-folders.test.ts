@@ -1,6 +1,6 @@
 /** Members that come back with less than they had, beside a copy that does not count. */
 import { describe, expect, test } from 'vitest';
-import { damageFiles, readFiles, writeFiles } from '../../simulator/serve/damage.js';
+import { corruptFiles, readFiles, writeFiles } from '../../simulator/serve/file-corruption.js';
 import type { ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { call, formed, THREE, untilReady } from '../../support/served-calls.js';
@@ -45,7 +45,7 @@ describe.each(['without its log', 'with an old folder'])(
       expect(call(world, 'a', 'INCR', 'n')).toBe(3);
       world.kill('a');
       const latest = readFiles(world, 'a', ALL);
-      if (how === 'without its log') damageFiles(world, 'a', LOG, 'removed');
+      if (how === 'without its log') corruptFiles(world, 'a', LOG, 'removed');
       else restore(world, 'a', old);
       for (const host of 'ab') world.start(host);
       world.advance(12_000);
@@ -55,8 +55,8 @@ describe.each(['without its log', 'with an old folder'])(
 
     test('the stale copy leads only after accept-loss', () => {
       const { world } = waitingGroup();
-      expect(world.notesOf('b')).toContainEqual(expect.stringContaining('accept-loss b:6379'));
-      expect(world.order('b', 'accept-loss')).toBeNull();
+      expect(world.conditionsOf('b')).toContainEqual(expect.stringContaining('accept-loss b:6379'));
+      expect(world.adminCommand('b', 'accept-loss')).toBeNull();
       untilReady(world, ['a', 'b', 'c']);
       expect(call(world, 'a', 'GET', 'n')).toBe('2');
     });
@@ -99,13 +99,13 @@ describe.each([
 
   test('the longest copy leads after accept-loss', async () => {
     const { world } = waitingGroup();
-    expect(world.notesOf('a')).toContainEqual(
+    expect(world.conditionsOf('a')).toContainEqual(
       expect.stringContaining('The files of a are outdated or truncated'),
     );
     const causes = JSON.stringify((await statusAt(world, 'c')).causes);
     expect(causes).toContain('The files of a are outdated or truncated');
     expect(causes).toContain(`accept-loss ${best}`);
-    expect(world.order(best, 'accept-loss')).toBeNull();
+    expect(world.adminCommand(best, 'accept-loss')).toBeNull();
     untilReady(world, [...started, 'c']);
     expect(call(world, 'a', 'GET', 'n')).toBe(left);
   });

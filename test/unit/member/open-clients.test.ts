@@ -9,7 +9,7 @@ const OPEN = { ...THREE, isOpenToClients: true };
 
 test('clients need no password at members, at a further proxy and at the port for Sentinel clients', () => {
   const world = formed(OPEN);
-  const front = world.startFront('p', THREE);
+  const front = world.startSidecarProxy('p', THREE);
   world.until(() => front.isReady, LIMIT_MS);
   const clients = ['b', 'p'].map((host) => connect(world, host));
   expect(clients.map((ask) => ask('INCR', 'n'))).toEqual([1, 2]);
@@ -26,7 +26,7 @@ test('clients need no password at members, at a further proxy and at the port fo
 test('clients of a cluster need no password', () => {
   const options = { ...OPEN, members: 'abcdefghi'.split(''), isCluster: true };
   const world = formed(options);
-  const front = world.startFront('p', options);
+  const front = world.startSidecarProxy('p', options);
   world.until(() => front.isReady, LIMIT_MS);
   const ask = connect(world, 'p');
   expect([...['a', 'b', 'c'].map((key) => ask('INCR', key)), ask('DBSIZE')]).toEqual([1, 1, 1, 3]);
@@ -38,14 +38,14 @@ test('members and orders need the password', () => {
   world.start('d', { ...OPEN, members: [...OPEN.members, 'd'] }, []);
   world.advance(2000);
   expect(world.machine('d').member!.report.group).toBeNull();
-  expect(world.notesOf('d').join()).toContain('authentication failed');
-  expect(world.order('a', 'rotate-secret', undefined, 'mistyped')).toMatch(/^WRONGPASS/);
+  expect(world.conditionsOf('d').join()).toContain('authentication failed');
+  expect(world.adminCommand('a', 'rotate-secret', undefined, 'mistyped')).toMatch(/^WRONGPASS/);
 });
 
 test("a client sees no login of the members, and cannot change the members' users", () => {
   const world = formed({ ...OPEN, directives: ['slowlog-log-slower-than 0', 'slowlog-max-len 10000'] });
   call(world, 'a', 'PING');
-  expect(world.order('a', 'rotate-secret')).toBeNull();
+  expect(world.adminCommand('a', 'rotate-secret')).toBeNull();
   world.advance(4000);
   const file = (name: string): string =>
     world.virtualWorld.host('a').disk.text(`${DIRECTORY}/member/${name}`)!;
@@ -73,7 +73,7 @@ test("a client sees no login of the members, and cannot change the members' user
 
 test('a running group opens and closes, the status tells, and only the right password outlasts that', async () => {
   const world = formed();
-  const front = world.startFront('p', THREE);
+  const front = world.startSidecarProxy('p', THREE);
   world.until(() => front.isReady, LIMIT_MS);
   const seen = async (): Promise<string> => {
     world.advance(2000);

@@ -5,7 +5,7 @@ import type { Logger } from '../../../src/base/log/logger.js';
 import { createNodePlatform } from '../../../src/base/platform/node/index.js';
 import { checkedList, parseMemberName } from '../../../src/member/model/member-list.js';
 import { DIRECTORY } from '../../simulator/serve/served-world.js';
-import { findPlace } from '../../../src/apps/vedette/serve/own-place.js';
+import { findLocalIdentity } from '../../../src/apps/vedette/serve/local-identity.js';
 import type { ServeFlags } from '../../../src/apps/vedette/serve/serve-flags.js';
 import { formed, THREE } from '../../support/served-calls.js';
 
@@ -17,7 +17,7 @@ test.each([
   const log = { warning: (text: string) => void warnings.push(text) } as Logger;
   const flags = { self: members[0], bind: '127.0.0.1', port: 6379, dir: 'no-such-folder' } as ServeFlags;
   const names = members.map((member) => parseMemberName(member, 6379));
-  await findPlace(createNodePlatform(), flags, checkedList(names, [], false), log);
+  await findLocalIdentity(createNodePlatform(), flags, checkedList(names, [], false), log);
   expect(warnings).toEqual(expected);
 });
 
@@ -33,7 +33,7 @@ test.each([
   virtualWorld.network.names.set('a', virtualWorld.host('a').address);
   const names = THREE.members.map((member) => parseMemberName(member, 6379));
   const flags = { self: 'a', port: 6379, dir: DIRECTORY } as ServeFlags;
-  const place = findPlace(
+  const place = findLocalIdentity(
     virtualWorld.createProcess('a'),
     flags,
     checkedList(names, [], false),

@@ -17,7 +17,7 @@ function memberWithRecord(): (atMs: number, hashesOfSecond: string[]) => string[
   let noted: readonly PasswordRecord[] = [];
   const ledger = {
     passwords: [OLD, NEW].map((each) => ({ hash: each, version: 1 })),
-    notePasswords: (records: readonly PasswordRecord[]) => (noted = records),
+    recordPasswords: (records: readonly PasswordRecord[]) => (noted = records),
   };
   const clock = { monotonicMs: () => nowMs } as Clock;
   const passwords = new Passwords({ hash, clock }, { passwords: () => ['old'] }, ledger as unknown as Ledger);
@@ -33,7 +33,7 @@ function memberWithRecord(): (atMs: number, hashesOfSecond: string[]) => string[
       list: { names: all.map(({ name }) => name) },
       reportOf: (name: string) => all.find((each) => each.name === name),
       hasMajority: true,
-      hasAskedAll: true,
+      hasProbedAll: true,
     } as unknown as GroupView);
     return noted.map((record) => record.hash);
   };

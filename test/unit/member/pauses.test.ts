@@ -34,7 +34,7 @@ test('a replaced master wakes up just as its successor dies', () => {
 test('the server of the master dies while another member is frozen, with a short timeout', () => {
   const world = groupOf('abc', 1000);
   world.freeze('c');
-  world.killPart('a', 'server');
+  world.killComponent('a', 'server');
   expectShortPause(world, 'b', 1000);
 });
 

@@ -8,14 +8,14 @@ function plainGroup(options: ServedOptions): ServedWorld {
   world.kill('a');
   for (const host of 'ab') world.start(host, options);
   untilReady(world, ['a', 'b']);
-  expect(world.notesOf('a').join()).toContain('Durable mode is not enabled yet');
+  expect(world.conditionsOf('a').join()).toContain('Durable mode is not enabled yet');
   expect(call(world, 'b', 'INCR', 'n')).toBe(1);
   world.advance(100);
   return world;
 }
 
 function untilWaiting(world: ServedWorld): void {
-  world.until(() => world.notesOf('b').join().includes('accept-loss b:6379'), LIMIT_MS);
+  world.until(() => world.conditionsOf('b').join().includes('accept-loss b:6379'), LIMIT_MS);
   expect(world.masters).not.toContain('b');
 }
 
@@ -39,7 +39,7 @@ describe.each([THREE, { members: ['a', 'b'], witnesses: ['c'] }])('with the copi
       const heal = world.virtualWorld.network.partition(['a'], ['b']);
       if (how === 'restarts') world.kill('a');
       untilWaiting(world);
-      expect(world.order('b', 'accept-loss')).toBeNull();
+      expect(world.adminCommand('b', 'accept-loss')).toBeNull();
       expect(call(world, 'b', 'INCR', 'n')).toBe(2);
       heal();
       world.start('a');

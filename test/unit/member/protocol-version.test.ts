@@ -4,7 +4,7 @@ import { Member } from '../../../src/member/member.js';
 import { addressOf } from '../../../src/member/model/member-list.js';
 import type { Report } from '../../../src/member/model/report.js';
 import { passwordLogin } from '../../../src/member/model/users.js';
-import { answerIn, commandOf } from '../../../src/member/peers/protocol.js';
+import { parseResponse, commandOf } from '../../../src/member/peers/protocol.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { statusAt } from '../../simulation/verdict/served-experiment.js';
 import { connect, formed } from '../../support/served-calls.js';
@@ -47,7 +47,7 @@ describe.each([
   test('is named by the members and by `status`, with the upgrade step', async () => {
     const world = formed();
     changeReport(world, fields);
-    expect(world.notesOf('a').join()).toMatch(
+    expect(world.conditionsOf('a').join()).toMatch(
       new RegExp(`c:6379 is refused: it runs Vedette ${release},.*${STEP}`),
     );
     expect(JSON.stringify((await statusAt(world, 'a')).causes)).toContain(STEP);
@@ -73,7 +73,7 @@ test('a tool without a version gets the format of 0.6.0, which this release read
     report: { hasObserverUser: true, notes: [], server: { counts: true } },
   });
   expect(String(now)).not.toMatch(/hasObserverUser|"counts"|"streams"/);
-  expect([before, now].map((reply) => answerIn(reply))).toMatchObject(
+  expect([before, now].map((reply) => parseResponse(reply))).toMatchObject(
     [6, PROTOCOL_VERSION].map((protocol) => ({
       report: { protocol, servers: [{ view: { isInSync: true } }] },
     })),

@@ -18,7 +18,7 @@ function withUser(options: ServedOptions): ServedWorld {
 
 function withSidecar(options: ServedOptions) {
   const world = withUser(options);
-  const front = world.startFront('app', options, {
+  const front = world.startSidecarProxy('app', options, {
     username: USER.username,
     passwords: () => [USER.password],
   });
@@ -41,7 +41,7 @@ describe.each<[string, ServedOptions, number | undefined]>([
     world.advance(500);
     world[fault](world.mastersOf(shard)[0]);
     world.advance(8000);
-    expect([counter.problem, counter.longestWaitMs < 5000]).toEqual([null, true]);
+    expect([counter.problem, counter.maxLatencyMs < 5000]).toEqual([null, true]);
     expect(call(world, 'app', 'INCR', 'after')).toBe(1);
   });
 
@@ -55,16 +55,18 @@ describe.each<[string, ServedOptions, number | undefined]>([
     const line = `user ${USER.username} on #${new NodeHashing().sha256Hex(USER.password)} ${RULES.join(' ')}`;
     const configured = { ...options, directives: [line] };
     const world = formed(configured);
-    const front = world.startFront('app', options, {
+    const front = world.startSidecarProxy('app', options, {
       username: USER.username,
       passwords: () => [USER.password],
     });
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
     for (const host of THREE.members) world.loseDisk(host);
     formed(configured, world);
-    expect(world.holdsWithin(() => world.notesOf('a').join().includes('Sidecars refuse'), 15_000)).toBe(true);
+    expect(world.holdsWithin(() => world.conditionsOf('a').join().includes('Sidecars refuse'), 15_000)).toBe(
+      true,
+    );
     expect(world.holdsWithin(() => front.proxy.isReady, 5000)).toBe(false);
-    expect(world.order('a', 'adopt-sidecars')).toBeNull();
+    expect(world.adminCommand('a', 'adopt-sidecars')).toBeNull();
     world.until(() => front.proxy.isReady, LIMIT_MS);
     expect(call(world, 'app', 'INCR', 'n')).toBe(1);
   });

@@ -1,9 +1,9 @@
 /** Members with damaged files or a failing disk. */
 import { describe, expect, test } from 'vitest';
-import { damageFiles } from '../../simulator/serve/damage.js';
+import { corruptFiles } from '../../simulator/serve/file-corruption.js';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
-import { findLostWrite } from '../../simulator/serve/served-rules.js';
+import { findLostWrite } from '../../simulator/serve/find-lost-write.js';
 import { DIRECTORY, PASSWORD, ServedWorld, type ServedOptions } from '../../simulator/serve/served-world.js';
 import { compressedSnapshot } from '../../support/newer-files.js';
 import { call, connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
@@ -28,9 +28,9 @@ function filesAside(world: ServedWorld, host: string): string[] {
 
 function restartDamaged(world: ServedWorld, host: string, pattern: RegExp): void {
   world.kill(host);
-  damageFiles(world, host, pattern);
+  corruptFiles(world, host, pattern);
   // The journal of so short a log would repair it.
-  if (pattern === LOG) damageFiles(world, host, /\.journal-/, 'emptied');
+  if (pattern === LOG) corruptFiles(world, host, /\.journal-/, 'emptied');
   world.start(host);
 }
 
@@ -67,10 +67,10 @@ describe('a member with damaged files', () => {
       for (const host of ['a', 'b']) world.start(host);
       world.advance(8000);
       expect([filesAside(world, 'c'), world.masters]).toEqual([[], []]);
-      expect(world.notesOf('c')).toContainEqual(
+      expect(world.conditionsOf('c')).toContainEqual(
         expect.stringMatching(/has corrupt files.*may be the last copy/),
       );
-      expect(world.notesOf('a').join()).not.toContain('To continue without data');
+      expect(world.conditionsOf('a').join()).not.toContain('To continue without data');
     },
   );
 
@@ -86,11 +86,11 @@ describe('a member with damaged files', () => {
     world.advance(2500);
     world.kill(host);
     world.advance(downMs);
-    damageFiles(world, host, /member\.json$/);
+    corruptFiles(world, host, /member\.json$/);
     world.start(host);
     world.advance(6000);
     expect(filesAside(world, host)).toEqual([]);
-    expect(world.notesOf(host).join()).toContain('restore that file');
+    expect(world.conditionsOf(host).join()).toContain('restore that file');
     disk.put(path, text);
     untilReady(world, ['a', 'b']);
     expect(call(world, host, 'INCR', 'n')).toBe(11);
@@ -102,7 +102,7 @@ describe('a member with damaged files', () => {
     world.advance(2500);
     restartDamaged(world, 'b', /member\.json$/);
     world.advance(8000);
-    expect(world.order('a', 'accept-loss')).toBeNull();
+    expect(world.adminCommand('a', 'accept-loss')).toBeNull();
     untilReady(world, ['a', 'b']);
     expect(filesAside(world, 'b')).toContain('member.json');
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
@@ -115,7 +115,7 @@ describe('a member with damaged files', () => {
     const text = disk.text(path)!;
     restartDamaged(world, 'a', LOG);
     world.advance(5000);
-    expect(world.notesOf('a')).toEqual([expect.stringMatching(/only copy.*vedette-check-aof --fix/)]);
+    expect(world.conditionsOf('a')).toEqual([expect.stringMatching(/only copy.*vedette-check-aof --fix/)]);
     world.advance(70_000);
     expect(world.isRunning('a')).toBe(true);
     disk.put(path, text);
@@ -133,7 +133,9 @@ describe('a member with damaged files', () => {
       const text = disk.text(MANIFEST)!;
       restartWithout(world, 'a', MANIFEST);
       world.advance(5000);
-      expect(world.notesOf('a')).toEqual([expect.stringMatching(/manifest is missing.*only copy.*type b/)]);
+      expect(world.conditionsOf('a')).toEqual([
+        expect.stringMatching(/manifest is missing.*only copy.*type b/),
+      ]);
       disk.put(MANIFEST, text);
       untilReady(world, ['a']);
       expect(call(world, 'a', 'GET', 'n')).toBe('10');
@@ -178,7 +180,7 @@ describe('a member with damaged files', () => {
     for (const host of 'bc') world.loseDisk(host);
     restartWithout(world, 'a', STATE);
     world.advance(2000);
-    expect(world.notesOf('a').join()).toContain('member.json is missing');
+    expect(world.conditionsOf('a').join()).toContain('member.json is missing');
     for (const host of 'bc') world.start(host);
     untilReady(world, THREE.members);
     expect(call(world, 'b', 'INCR', 'n')).toBe(11);
@@ -236,7 +238,7 @@ describe('a member with damaged files', () => {
   ])('of %j gives them up if that lasts; with accept-loss: %s', (members, acceptsLoss) => {
     const { world, fix } = unreadableAfterPowerFailure(members);
     world.advance(8000);
-    if (acceptsLoss) expect(world.order('b', 'accept-loss')).toBeNull();
+    if (acceptsLoss) expect(world.adminCommand('b', 'accept-loss')).toBeNull();
     world.until(() => filesAside(world, 'a').length > 0, LIMIT_MS);
     fix();
     untilReady(world, members);
@@ -254,8 +256,8 @@ describe('a member with damaged files', () => {
     disk.put(MANIFEST, text.slice(0, text.indexOf('\n') + 1));
     for (const host of 'ab') world.start(host);
     world.advance(8000);
-    expect(world.notesOf('a').join()).toContain('manifest lacks appendonly.aof.1.incr.aof');
-    expect(world.notesOf('b').join()).not.toContain('accept-loss');
+    expect(world.conditionsOf('a').join()).toContain('manifest lacks appendonly.aof.1.incr.aof');
+    expect(world.conditionsOf('b').join()).not.toContain('accept-loss');
     disk.put(MANIFEST, text);
     untilReady(world, ['a', 'b']);
     expect(call(world, 'b', 'GET', 'n')).toBe('11');
@@ -305,11 +307,11 @@ describe.each([
     for (const host of hosts) world.kill(host);
     for (const host of hosts) restartWithout(world, host, `${DIRECTORY}/durable-group.json`);
     world.start('b');
-    const named = (): string | undefined => /accept-loss (\w)/.exec(world.notesOf('b').join())?.[1];
+    const named = (): string | undefined => /accept-loss (\w)/.exec(world.conditionsOf('b').join())?.[1];
     world.advance(8000);
     expect([...hosts]).toContain(named());
-    expect(world.order('b', 'accept-loss')).toContain('has more of the data');
-    expect(world.order(named()!, 'accept-loss')).toBeNull();
+    expect(world.adminCommand('b', 'accept-loss')).toContain('has more of the data');
+    expect(world.adminCommand(named()!, 'accept-loss')).toBeNull();
     untilReady(world, ['a', 'b', 'c']);
     expect(call(world, 'b', 'INCR', 'n')).toBe(12);
   });
@@ -323,8 +325,10 @@ describe.each(['appenddirname log', 'appendfilename log.aof'])('a new %s', (dire
     for (const host of THREE.members) world.kill(host);
     for (const host of THREE.members) world.start(host, changed);
     world.advance(15_000);
-    expect(world.notesOf('a').join()).toContain('restore the previous `appenddirname` and `appendfilename`');
-    expect(world.notesOf('a').join()).not.toContain('accept-loss');
+    expect(world.conditionsOf('a').join()).toContain(
+      'restore the previous `appenddirname` and `appendfilename`',
+    );
+    expect(world.conditionsOf('a').join()).not.toContain('accept-loss');
     for (const host of THREE.members) world.kill(host);
     for (const host of THREE.members) world.start(host, THREE);
     untilReady(world, THREE.members);
@@ -382,7 +386,7 @@ describe.each([[[]], [['appendfsync everysec']]])('a master with a failing disk 
       world.until(() => world.masters.some((host) => host !== 'a'), 3000);
       world.advance(3000);
       expect([world.isRunning('a'), world.isReady('a')]).toEqual([true, false]);
-      expect(world.notesOf('b')).toContainEqual(expect.stringMatching(/a cannot write to/));
+      expect(world.conditionsOf('b')).toContainEqual(expect.stringMatching(/a cannot write to/));
       made.fix();
       world.until(() => world.isReady('a'), LIMIT_MS);
       for (const client of clients)
@@ -420,7 +424,7 @@ test('a member with too few databases for its data keeps its files, and names th
   world.start('c', { ...THREE, directives: ['databases 4'] });
   world.advance(3000);
   expect(filesAside(world, 'c')).toEqual([]);
-  expect(world.notesOf('c')).toContainEqual(expect.stringContaining('Raise `databases`'));
+  expect(world.conditionsOf('c')).toContainEqual(expect.stringContaining('Raise `databases`'));
 });
 
 test.each([[['a']], [THREE.members]])(
@@ -431,8 +435,10 @@ test.each([[['a']], [THREE.members]])(
     disk.put(`${DIRECTORY}/dump.rdb`, compressedSnapshot());
     for (const host of members) world.start(host, { members });
     world.advance(40_000);
-    expect(world.notesOf('a')).toContainEqual(expect.stringMatching(/LZ4.*CONFIG SET rdbcompression yes/));
-    expect(world.notesOf('a').join()).not.toMatch(/corrupt|Internal error|Exiting/);
+    expect(world.conditionsOf('a')).toContainEqual(
+      expect.stringMatching(/LZ4.*CONFIG SET rdbcompression yes/),
+    );
+    expect(world.conditionsOf('a').join()).not.toMatch(/corrupt|Internal error|Exiting/);
     expect([world.masters, disk.text(`${DIRECTORY}/dump.rdb`)]).toEqual([[], compressedSnapshot()]);
   },
 );
@@ -442,17 +448,17 @@ test('a member says that its fsync hangs, although no reply waits for it', () =>
   const release = world.virtualWorld.host('c').disk.faults.hang('');
   expect(call(world, 'a', 'INCR', 'n')).toBe(11);
   world.advance(14_000);
-  expect(world.notesOf('c')).toEqual([expect.stringContaining('is stuck. Until it completes')]);
+  expect(world.conditionsOf('c')).toEqual([expect.stringContaining('is stuck. Until it completes')]);
   release();
   world.advance(3000);
-  expect(world.notesOf('c')).toEqual([]);
+  expect(world.conditionsOf('c')).toEqual([]);
 });
 
 test('a member outlives a crash of its server while it cannot open files', () => {
   const world = withKey();
   const fix = world.virtualWorld.host('c').disk.faults.add({ operation: 'open', code: 'EMFILE' });
   world.virtualWorld.host('c').disk.unlink(MANIFEST);
-  world.killPart('c', 'server');
+  world.killComponent('c', 'server');
   world.advance(2000);
   expect(world.isRunning('c')).toBe(true);
   fix();

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { reshard, type ReshardFlags } from '../../../src/apps/vedette/reshard/reshard.js';
 import { Screen } from '../../../src/apps/vedette/screen.js';
-import { MemberAccess } from '../../../src/apps/vedette/serve/member-access.js';
-import { PLAIN_ORDERS } from '../../../src/operations/monitoring/model/served/command-words.js';
+import { MemberClient } from '../../../src/apps/vedette/serve/member-client.js';
+import { PLAIN_COMMANDS } from '../../../src/operations/monitoring/model/managed/admin-command-steps.js';
 import { readStatus } from '../../../src/apps/vedette/status/status.js';
 import { accessToMembers } from '../../../src/apps/vedette/target-flags.js';
 import { resync } from '../../../src/apps/vedette/verify/resync.js';
@@ -24,12 +24,12 @@ const TAGS = ['b', 'c', 'd', 'a'];
 /** Resolves to the output and the error. @param onStep gets the output so far, and returns true to kill the command */
 async function run(
   world: ServedWorld,
-  command: (access: MemberAccess, terminal: ScriptedTerminal) => Promise<unknown>,
+  command: (access: MemberClient, terminal: ScriptedTerminal) => Promise<unknown>,
   onStep: (output: string) => unknown = () => false,
 ): Promise<string> {
   const process = world.virtualWorld.createProcess(`operator-${Math.round(world.nowMs)}`);
   const terminal = new ScriptedTerminal(false);
-  const ending = command(new MemberAccess(process, { password: PASSWORD }), terminal).then(() => '', String);
+  const ending = command(new MemberClient(process, { password: PASSWORD }), terminal).then(() => '', String);
   for (;;) {
     const error = await Promise.race([ending, setImmediate(null)]);
     if (error !== null || onStep(terminal.output) === true) {
@@ -172,7 +172,7 @@ test('status and verify name shards and machines', LIMIT, async () => {
   const world = formed({ ...THREE, shardCount: 2 });
   const check = (command: typeof verify, host: string): Promise<string> =>
     run(world, (access, terminal) =>
-      command(access, new Screen(terminal, access.machine, false), parseMemberName(host), PLAIN_ORDERS),
+      command(access, new Screen(terminal, access.machine, false), parseMemberName(host), PLAIN_COMMANDS),
     );
   expect(await status(world)).toMatch(/^HEALTHY.* any one member\. .*b\/shard-2 master up 8192/);
   call(world, 'a', 'EVAL', "redis.set_repl(redis.REPL_NONE) redis.call('SET', KEYS[1], 1)", '1', 'a');

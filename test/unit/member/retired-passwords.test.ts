@@ -4,11 +4,11 @@ import { isError } from '../../../src/base/platform/is-error.js';
 import { NodeHashing } from '../../../src/base/platform/node/hashing.js';
 import { stampOf, type Keyring } from '../../../src/member/model/keyring.js';
 import { parseMemberName } from '../../../src/member/model/member-list.js';
-import { passwordLogin, passwordToken, Users } from '../../../src/member/model/users.js';
+import { passwordLogin, passwordToken, InternalUsers } from '../../../src/member/model/users.js';
 import {
-  answerIn,
+  parseResponse,
   commandOf,
-  type PeerAnswer,
+  type PeerResponse,
   type PeerRequest,
 } from '../../../src/member/peers/protocol.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
@@ -19,10 +19,10 @@ const hash = new NodeHashing();
 const NEW = 'new';
 
 /** Null for a refusal. */
-function request(world: ServedWorld, host: string, fields: Partial<PeerRequest>): PeerAnswer | null {
+function request(world: ServedWorld, host: string, fields: Partial<PeerRequest>): PeerResponse | null {
   const ask = connect(world, host, 9379);
   const common = { groupToken: null, sender: null, order: null, wantsSecret: true, passwordTokens: [] };
-  const answer = answerIn(ask(...commandOf({ ...common, ...fields })));
+  const answer = parseResponse(ask(...commandOf({ ...common, ...fields })));
   ask.close();
   return isError(answer) ? null : answer;
 }
@@ -41,7 +41,12 @@ function withBothPasswords(options: ServedOptions = THREE) {
   setPasswords(world, [NEW, PASSWORD]);
   world.advance(2000);
   const { keyring, report } = request(world, 'a', passwordLogin(hash, [PASSWORD]))!;
-  return { world, keyring: keyring!, hashes: report.passwordHashes, users: new Users(hash, () => keyring!) };
+  return {
+    world,
+    keyring: keyring!,
+    hashes: report.passwordHashes,
+    users: new InternalUsers(hash, () => keyring!),
+  };
 }
 
 function untilRotated(world: ServedWorld, host: string, former: Keyring): void {
@@ -60,7 +65,7 @@ describe.each<[string, ServedOptions]>([
 ])('in %s', (_, options) => {
   test('the fetched secret stops working, and a sidecar with the new password notices nothing', () => {
     const { world, keyring, users } = withBothPasswords(options);
-    const front = world.startFront('front', options, { passwords: () => [NEW] });
+    const front = world.startSidecarProxy('front', options, { passwords: () => [NEW] });
     world.until(() => front.isReady, LIMIT_MS);
     const client = new ServedClient(world, 'list', () => ['front']);
     world.advance(500);
@@ -71,7 +76,7 @@ describe.each<[string, ServedOptions]>([
     setPasswords(world, [NEW]);
     untilRotated(world, 'a', keyring);
     expect(new Set(logins())).toEqual(new Set(['WRONGPASS']));
-    expect([client.errors, client.longestPauseMs < 50]).toEqual([[], true]);
+    expect([client.errors, client.maxPauseMs < 50]).toEqual([[], true]);
   });
 });
 
@@ -105,7 +110,7 @@ test('the secret changes also while the first member is down, which returns only
   setPasswords(world, [NEW]);
   untilRotated(world, 'b', keyring);
   world.start('a', THREE, [PASSWORD]);
-  world.until(() => world.notesOf('a').join().includes('Give it the present password'), LIMIT_MS);
+  world.until(() => world.conditionsOf('a').join().includes('Give it the present password'), LIMIT_MS);
   world.machine('a').passwords = [NEW];
   untilReady(world, THREE.members);
 });

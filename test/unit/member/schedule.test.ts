@@ -1,7 +1,7 @@
 /** When a member reconciles. */
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../src/base/platform/virtual/index.js';
-import { Schedule } from '../../../src/member/model/schedule.js';
+import { ReconcileScheduler } from '../../../src/member/model/reconcile-scheduler.js';
 import { call, formed } from '../../support/served-calls.js';
 
 test('an event postpones the resync, but no deadline', () => {
@@ -9,7 +9,9 @@ test('an event postpones the resync, but no deadline', () => {
   const process = world.createProcess('member');
   const startMs = process.clock.monotonicMs();
   const runsMs: number[] = [];
-  const schedule = new Schedule(process, () => runsMs.push(Math.round(schedule.monotonicMs() - startMs)));
+  const schedule = new ReconcileScheduler(process, () =>
+    runsMs.push(Math.round(schedule.monotonicMs() - startMs)),
+  );
   for (const atMs of [0, 800]) process.timers.after(atMs, schedule.onEvent);
   process.timers.after(100, () => schedule.wakeAt(startMs + 900));
   world.advance(2500);

@@ -18,14 +18,14 @@ describe('the secret of the members', () => {
     'changes on command without an error or a pause in %j',
     (options) => {
       const world = formed(options);
-      const front = 'isCluster' in options ? null : world.startFront('front', options);
+      const front = 'isCluster' in options ? null : world.startSidecarProxy('front', options);
       world.advance(1000);
       const client = new ServedClient(world, 'list', () => [front === null ? 'b' : 'front']);
       world.advance(500);
       const before = secretOf(world, 'a');
-      expect(world.order('b', 'rotate-secret')).toBeNull();
+      expect(world.adminCommand('b', 'rotate-secret')).toBeNull();
       world.advance(5000);
-      expect([client.errors, client.longestPauseMs < 50]).toEqual([[], true]);
+      expect([client.errors, client.maxPauseMs < 50]).toEqual([[], true]);
       expect(new Set([before, ...[...world.machines.keys()].map((host) => secretOf(world, host))]).size).toBe(
         2,
       );
@@ -48,7 +48,7 @@ describe('the secret of the members', () => {
     ]) {
       const bringBack = away();
       world.advance(3000);
-      expect(world.order('a', 'rotate-secret')).toBeNull();
+      expect(world.adminCommand('a', 'rotate-secret')).toBeNull();
       world.advance(5000);
       bringBack();
       world.advance(4000);
@@ -64,7 +64,7 @@ describe('the secret of the members', () => {
     const world = formed();
     world.kill('c');
     world.advance(3000);
-    expect(world.order('a', 'rotate-secret')).toBeNull();
+    expect(world.adminCommand('a', 'rotate-secret')).toBeNull();
     world.advance(5000);
     for (const host of ['a', 'b']) world.kill(host);
     return world;
@@ -111,7 +111,7 @@ describe('the secret of the members', () => {
       expect(secretOf(world, 'a')).not.toBe(secretOf(world, 'c'));
       world.start('c');
       world.advance(5000);
-      expect([world.serverOf('c'), world.notesOf('c')]).toEqual([
+      expect([world.serverOf('c'), world.conditionsOf('c')]).toEqual([
         null,
         [expect.stringContaining('c:6379 is out of the group')],
       ]);

@@ -133,8 +133,8 @@ test('the epoch rises when the terms begin again after the loss of all data', ()
   untilReplaced(world);
   for (const host of 'ab') world.loseDisk(host);
   for (const host of 'ab') world.start(host);
-  world.until(() => world.notesOf('a').join().includes('accept-loss a'), LIMIT_MS);
-  expect(world.order('a', 'accept-loss')).toBeNull();
+  world.until(() => world.conditionsOf('a').join().includes('accept-loss a'), LIMIT_MS);
+  expect(world.adminCommand('a', 'accept-loss')).toBeNull();
   untilReady(world, THREE.members);
   expect(named(world, 'c').master).toBe('a');
   expect(named(world, 'c').epoch).toBeGreaterThan(2);

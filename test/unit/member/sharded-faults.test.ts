@@ -11,7 +11,7 @@ const FAULTS: readonly ((world: ServedWorld, host: string) => (() => void) | voi
   (world, host) => world.losePower(host),
   (world, host) => world.loseDisk(host),
   (world, host) => world.kill(host),
-  (world, host) => world.killPart(host, 'server', 1),
+  (world, host) => world.killComponent(host, 'server', 1),
   (world, host) => world.freeze(host),
   (world, host) => world.virtualWorld.network.partition([host]),
 ];
@@ -22,7 +22,7 @@ test.each([1, 2, 3])(
   (seed) => {
     const world = formed({ ...TWO_SHARDS, members }, new ServedWorld({ seed }));
     const random = world.virtualWorld.randomFor('faults');
-    world.startFront('app', { members });
+    world.startSidecarProxy('app', { members });
     whileWriting(world, 'app', () => {
       for (let round = 0; round < 3; round++) {
         const unused = oneOf(random, [...members, 'none']);

@@ -1,9 +1,9 @@
 /** Members with `--shards`, whose layout stays as it was formed. */
 import { expect, test, vi } from 'vitest';
-import { copyFolder } from '../../simulator/serve/mistakes.js';
+import { copyDirectory } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { ClientConnection } from '../../../src/client/connection.js';
-import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
+import { awaitedStartingMember, decideStop } from '../../../src/member/decisions/shutdown-order.js';
 import { shortName } from '../../../src/member/model/member-list.js';
 import { call, formed, LIMIT_MS, restart } from '../../support/served-calls.js';
 import {
@@ -34,7 +34,7 @@ test.each([1, 4])(
     expect(call(world, 'c', 'MGET', ...QUARTER_KEYS)).toEqual(QUARTER_KEYS);
     for (const shard of SHARDS.slice(0, shardCount))
       expect(callShard(world, world.mastersOf(shard)[0], shard, 'DBSIZE')).toBe(4 / shardCount);
-    expect(members.flatMap((host) => world.notesOf(host))).toEqual([]);
+    expect(members.flatMap((host) => world.conditionsOf(host))).toEqual([]);
   },
 );
 
@@ -46,8 +46,8 @@ test('the machine with all masters may lose power, and the masters are spread ag
     if (world.mastersOf(shard)[0] !== 'a') callShard(world, 'a', shard, 'CLUSTER', 'FAILOVER');
   world.advance(2000);
   expect(masterCounts(world)).toEqual([0, 0, 4]);
-  for (const { longestPauseMs } of whileWriting(world, 'b', () => world.losePower('a')))
-    expect(longestPauseMs).toBeLessThan(1200);
+  for (const { maxPauseMs } of whileWriting(world, 'b', () => world.losePower('a')))
+    expect(maxPauseMs).toBeLessThan(1200);
   whileWriting(world, 'b', () => {
     world.start('a');
     world.until(() => masterCounts(world).join() === '1,1,2', LIMIT_MS);
@@ -74,12 +74,14 @@ test('a shard whose servers keep exiting stops neither its members, nor other sh
   const world = formed(TWO_SHARDS);
   world.onSpawn = (_, { name, host }) => {
     if (name.endsWith('shard-1'))
-      world.virtualWorld.scheduleAt(world.nowMs + 10, null, () => world.killPart(host.name, 'server', 1));
+      world.virtualWorld.scheduleAt(world.nowMs + 10, null, () =>
+        world.killComponent(host.name, 'server', 1),
+      );
   };
-  for (const host of members) world.killPart(host, 'server', 1);
+  for (const host of members) world.killComponent(host, 'server', 1);
   world.advance(10_000);
   expect(members.map((host) => world.isReady(host))).toEqual([true, true, true]);
-  expect(world.notesOf('a').join()).toContain('shard-1: At a:6379 the server');
+  expect(world.conditionsOf('a').join()).toContain('shard-1: At a:6379 the server');
   restart(world, 'c', TWO_SHARDS);
   expect(call(world, 'c', 'SET', QUARTER_KEYS[3], 'value')).toBe('OK');
   expect(call(world, 'c', 'ACL', 'SETUSER', 'app', 'on', '>word', '+@all')).toBe('OK');
@@ -129,7 +131,7 @@ test('the secret changes under writes', () => {
   const world = formed(TWO_SHARDS);
   const isChanging = (host: string): boolean => world.machine(host).member!.report.access!.isChangingSecret;
   whileWriting(world, 'b', () => {
-    expect(world.order('a', 'rotate-secret')).toBeNull();
+    expect(world.adminCommand('a', 'rotate-secret')).toBeNull();
     world.until(() => !members.some(isChanging), LIMIT_MS);
     restart(world, 'a', TWO_SHARDS);
   });
@@ -223,16 +225,16 @@ test('after the loss of two disks each shard waits for accept-loss', () => {
   for (const key of QUARTER_KEYS) call(world, 'a', 'SET', key, key);
   world.advance(2000);
   const kept = members.find((host) => ![1, 2].some((shard) => world.mastersOf(shard).includes(host)))!;
-  expect(world.order(kept, 'accept-loss', `${kept}:16379`)).toContain('the shard is available');
+  expect(world.adminCommand(kept, 'accept-loss', `${kept}:16379`)).toContain('the shard is available');
   for (const host of members.filter((each) => each !== kept)) {
     world.loseDisk(host);
     world.start(host);
   }
   const advice = (): string[] =>
-    world.notesOf(kept).filter((note) => note.endsWith(`accept-loss ${kept}:6379`));
+    world.conditionsOf(kept).filter((note) => note.endsWith(`accept-loss ${kept}:6379`));
   world.until(() => advice().length === 2, LIMIT_MS);
   expect(advice().map((note) => note.split(':')[0])).toEqual(['shard-1', 'shard-2']);
-  expect([16379, 16399].map((port) => world.order(kept, 'accept-loss', `${kept}:${port}`))).toEqual([
+  expect([16379, 16399].map((port) => world.adminCommand(kept, 'accept-loss', `${kept}:${port}`))).toEqual([
     null,
     null,
   ]);
@@ -244,17 +246,17 @@ test('a member waits with its stop while one shard needs it', () => {
   const world = formed(TWO_SHARDS);
   const member = world.machine('c').member!;
   world.advance(1000);
-  expect(decideStopTurn(member.report, member.otherReports).kind).toBe('stop');
-  world.killPart('a', 'server', 2);
+  expect(decideStop(member.report, member.otherReports).kind).toBe('stop');
+  world.killComponent('a', 'server', 2);
   world.advance(100);
   expect(world.isReady('a')).toBe(true);
-  expect(decideStopTurn(member.report, member.otherReports).kind).toBe('wait');
-  expect(awaitedStarter(member.report, member.otherReports)).toBe('a:6379');
+  expect(decideStop(member.report, member.otherReports).kind).toBe('wait');
+  expect(awaitedStartingMember(member.report, member.otherReports)).toBe('a:6379');
 });
 
 test('a sidecar proxy finds out that its group is sharded, and answers the commands that came before', () => {
   const world = new ServedWorld();
-  world.startFront('app', { members });
+  world.startSidecarProxy('app', { members });
   world.advance(100);
   const client = new ClientConnection(world.virtualWorld.createProcess('early'), {
     address: { host: 'app', port: 6379 },
@@ -274,10 +276,10 @@ test('copies of all directories become a separate group with the same shards', (
   const copies = ['x', 'y', 'z'];
   for (const key of QUARTER_KEYS) call(world, 'a', 'SET', key, key);
   world.advance(2500);
-  members.forEach((host, index) => copyFolder(world, host, copies[index]));
+  members.forEach((host, index) => copyDirectory(world, host, copies[index]));
   for (const host of copies) world.start(host, { ...TWO_SHARDS, members: copies });
   world.advance(1000);
-  expect(world.order('y', 'separate')).toBeNull();
+  expect(world.adminCommand('y', 'separate')).toBeNull();
   untilConverged(world, copies);
   expect(call(world, 'x', 'DEL', ...QUARTER_KEYS)).toBe(4);
   expect(call(world, 'a', 'MGET', ...QUARTER_KEYS)).toEqual(QUARTER_KEYS);

@@ -7,7 +7,7 @@ import { changeLayout, untilConverged } from '../../support/sharded-group.js';
 test('it serves again after all disks were replaced while it was cut off', () => {
   const options = { ...THREE, shardCount: 1 };
   const world = formed(options);
-  world.startFront('app', THREE);
+  world.startSidecarProxy('app', THREE);
   expect(call(world, 'app', 'INCR', 'n')).toBe(1);
   const heal = world.virtualWorld.network.partition(['app']);
   for (const host of THREE.members) {
@@ -17,14 +17,14 @@ test('it serves again after all disks were replaced while it was cut off', () =>
     world.advance(3000);
   }
   heal();
-  world.until(() => world.parts.proxyOwners.get('app')!.proxy!.isReady, LIMIT_MS);
+  world.until(() => world.components.proxyOwners.get('app')!.proxy!.isReady, LIMIT_MS);
   expect(call(world, 'app', 'INCR', 'n')).toBe(2);
 });
 
 test('it follows a shard to other machines', () => {
   const members = ['a', 'b', 'c', 'd', 'e', 'f'];
   const world = formed({ members, shardCount: 1 });
-  world.startFront('app', { members });
+  world.startSidecarProxy('app', { members });
   expect(call(world, 'app', 'INCR', 'n')).toBe(1);
   const idle = members.filter((host) => world.serverOf(host, 1) === null);
   const heal = world.virtualWorld.network.partition(['app']);
@@ -32,13 +32,13 @@ test('it follows a shard to other machines', () => {
   world.advance(1000);
   untilConverged(world, members);
   heal();
-  world.until(() => world.parts.proxyOwners.get('app')!.proxy!.isReady, LIMIT_MS);
+  world.until(() => world.components.proxyOwners.get('app')!.proxy!.isReady, LIMIT_MS);
   expect([idle.length, call(world, 'app', 'INCR', 'n')]).toEqual([3, 2]);
 });
 
 test('it sends no command to the server of another group at the address of its own', () => {
   const world = formed({ ...THREE, shardCount: 1 });
-  world.startFront('app', THREE);
+  world.startSidecarProxy('app', THREE);
   expect(call(world, 'app', 'INCR', 'n')).toBe(1);
   const [master] = world.mastersOf(1);
   world.loseDisk(master);

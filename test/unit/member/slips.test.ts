@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { FENCE } from '../../../src/instance/administration/harmful-values.js';
 import { DIRECTIVES } from '../../../src/base/config/directives/index.js';
-import { refusalOfLoss } from '../../../src/member/decisions/accept-loss.js';
+import { acceptLossRefusal } from '../../../src/member/decisions/accept-loss.js';
 import { ServedClient } from '../../simulator/serve/served-client.js';
 import { DIRECTORY, PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { localViewOf, reportOf } from '../../support/reports.js';
@@ -154,7 +154,7 @@ test('a member whose files are deleted asks for a restart, which fixes it', () =
   call(world, 'a', 'SET', 'key', 'kept');
   world.virtualWorld.host('a').disk.removeTree(DIRECTORY);
   world.advance(6000);
-  expect(world.notesOf('b')).toContainEqual(
+  expect(world.conditionsOf('b')).toContainEqual(
     expect.stringMatching(/a:6379 .* were deleted.* Restart this member/),
   );
   world.kill('a');
@@ -172,7 +172,7 @@ test('a replaced member that lists only itself founds no second group', () => {
   world.start('c', { members: ['c'] });
   world.advance(10_000);
   expect(world.isReady('c')).toBe(false);
-  expect(world.notesOf('c').join()).toContain('this member lists only itself');
+  expect(world.conditionsOf('c').join()).toContain('this member lists only itself');
   world.kill('c');
   world.start('c', THREE);
   untilReady(world, THREE.members);
@@ -184,7 +184,7 @@ test('a member that is cut off from the master alone is soon not ready, so a rol
   world.virtualWorld.network.partition(['a'], ['b']);
   world.until(() => !world.isReady('b'), 6000);
   expect([world.isReady('a'), call(world, 'a', 'INCR', 'n')]).toEqual([true, 1]);
-  expect(world.order('b', 'accept-loss')).toContain('c:6379 still reaches the master');
+  expect(world.adminCommand('b', 'accept-loss')).toContain('c:6379 still reaches the master');
 });
 
 test('the reports of the others speak against accept-loss at a member that is cut off', () => {
@@ -192,7 +192,7 @@ test('the reports of the others speak against accept-loss at a member that is cu
   world.virtualWorld.network.partition(['c'], ['a', 'b']);
   world.advance(6000);
   const [a, b, c] = THREE.members.map((host) => world.machine(host).member!.report);
-  expect([[], [b], [a, b]].map((others) => refusalOfLoss(localViewOf(c, ...others)))).toEqual([
+  expect([[], [b], [a, b]].map((others) => acceptLossRefusal(localViewOf(c, ...others)))).toEqual([
     null,
     'b:6379 still reaches the master a:6379',
     'the group is available, and a:6379 is its master',
@@ -213,8 +213,7 @@ test('a replaced member that cannot resolve a name takes part in a failover with
 test('accept-loss is refused if another member has more of the data', () => {
   const stranded = (host: string, view: object) => reportOf(`${host}:6379`, { isInSync: false, ...view });
   const other = stranded('c', { offset: 200 });
-  expect([100, 300].map((offset) => refusalOfLoss(localViewOf(stranded('b', { offset }), other)))).toEqual([
-    'c:6379 has more of the data; name that member',
-    null,
-  ]);
+  expect(
+    [100, 300].map((offset) => acceptLossRefusal(localViewOf(stranded('b', { offset }), other))),
+  ).toEqual(['c:6379 has more of the data; name that member', null]);
 });

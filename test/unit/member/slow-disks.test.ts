@@ -21,7 +21,7 @@ test('a member lets the election end if its server restarts, and each fsync take
   const ask = clientAt(world, 'b', three);
   expect(ask('INCR', '{b}')).toBe(1);
   for (const host of three.members) world.virtualWorld.host(host).disk.syncLatency = 4000;
-  world.killPart('a', 'server');
+  world.killComponent('a', 'server');
   expect(ask('INCR', '{b}')).toBe(2);
 });
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { awaitedStarter, decideStopTurn } from '../../../src/member/decisions/stop-turn.js';
+import { awaitedStartingMember, decideStop } from '../../../src/member/decisions/shutdown-order.js';
 import type { Report } from '../../../src/member/model/report.js';
 import type { ServedOptions, ServedWorld } from '../../simulator/serve/served-world.js';
-import { patientStop } from '../../../src/apps/vedette/serve/patient-stop.js';
+import { gracefulStop } from '../../../src/apps/vedette/serve/graceful-stop.js';
 import { reportOf } from '../../support/reports.js';
 import { call, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 
@@ -32,7 +32,7 @@ function reportsIn(letters: string, own: object = {}): [Report, Report[]] {
 
 /** The awaited member, or the delay of the stop. */
 function turnIn(letters: string, own: object = {}): string | number {
-  const turn = decideStopTurn(...reportsIn(letters, own));
+  const turn = decideStop(...reportsIn(letters, own));
   return turn.kind === 'stop' ? turn.afterMs : /m\d+/.exec(turn.reason)![0];
 }
 
@@ -85,7 +85,7 @@ test('masters of a cluster hand over one after the other', () => {
     });
     return [reports[0], reports[3]].map(
       (own) =>
-        decideStopTurn(
+        decideStop(
           own,
           reports.filter((each) => each !== own),
         ).kind,
@@ -105,7 +105,7 @@ test('a member does not rely on the last report of one that has just gone silent
   const log = { notice: () => undefined, warning: () => undefined };
   let hasStopped = false;
   const heal = world.virtualWorld.network.partition(['c']);
-  patientStop(process, member!, log as never, 3_600_000, () => (hasStopped = true))();
+  gracefulStop(process, member!, log as never, 3_600_000, () => (hasStopped = true))();
   expect(world.holdsWithin(() => hasStopped, 10_000)).toBe(false);
   heal();
   world.until(() => hasStopped, 20_000);
@@ -121,14 +121,14 @@ test.each([
   ['does not wait if the majority ends anyway', 'ul*', null],
   ['of two does not wait', 'u*', null],
 ])('by default a member %s', (_, letters, awaited) => {
-  expect(awaitedStarter(...reportsIn(letters))).toBe(awaited);
+  expect(awaitedStartingMember(...reportsIn(letters))).toBe(awaited);
 });
 
 /** Returns the function that stands for SIGTERM. */
 function signalOf(world: ServedWorld, host: string, stopWaitMs?: number): () => void {
   const { process, member } = world.machine(host);
   const log = { notice: () => undefined, warning: () => undefined };
-  return patientStop(process, member!, log as never, stopWaitMs, () => world.terminate(host));
+  return gracefulStop(process, member!, log as never, stopWaitMs, () => world.terminate(host));
 }
 
 function isStopping(world: ServedWorld, host: string): boolean {

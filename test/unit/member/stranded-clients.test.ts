@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { MISTAKES } from '../../simulator/serve/mistakes.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
-import { MemoryPlace } from '../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../support/memory-backup-location.js';
 import { SimulatedBackups } from '../../support/simulated-backups.js';
 import { ModelClient, strandedAmong } from '../../support/sentinel-client-models.js';
 import { connect, formed, LIMIT_MS, THREE, untilReady } from '../../support/served-calls.js';
@@ -25,7 +25,7 @@ const DEMOTIONS: Record<string, (world: ServedWorld) => unknown> = {
   'FAILOVER at the master': (world) => atServer(world, 'a')('FAILOVER'),
   'REPLICAOF NO ONE at a replica': (world) => atServer(world, 'b')('REPLICAOF', 'NO', 'ONE'),
   'ACCEPT-LOSS': (world) => sentinelCall(world, 'b', 'FAILOVER mymaster ACCEPT-LOSS'),
-  'a restart of the server': (world) => world.killPart('a', 'server'),
+  'a restart of the server': (world) => world.killComponent('a', 'server'),
   'a frozen machine': (world) => undoLater(world, world.freeze('a')),
   'a partition': (world) => undoLater(world, world.virtualWorld.network.partition(['a'], ['b', 'c'])),
   'a full disk': (world) => undoLater(world, MISTAKES['full disk'](world, 'a').fix),
@@ -77,8 +77,8 @@ test.each(['a', 'b'])(
     world.advance(10_000);
     expect(sentinelCall(world, last, 'GET-MASTER-ADDR-BY-NAME mymaster')).toBe('IDONTKNOW');
     const readings = await readingsAt(world, last);
-    expect(readings.byAddress.get(`${last}:26379`)?.answer?.masters[0].master).toBe('a:16379');
-    expect(world.order(last, 'accept-loss')).toBeNull();
+    expect(readings.byAddress.get(`${last}:26379`)?.response?.masters[0].master).toBe('a:16379');
+    expect(world.adminCommand(last, 'accept-loss')).toBeNull();
     world.advance(3000);
     expect(atServer(world, last)('SET', 'key', '1')).toMatch(/^(NOREPLICAS|NOTLEADING)$/);
     world.start('c');
@@ -98,7 +98,9 @@ test('a master without a majority can be backed up through its port for Sentinel
   const world = formed({ ...THREE, refusesWhenCutOff: true });
   for (const host of 'bc') world.kill(host);
   world.advance(10_000);
-  const backups = new SimulatedBackups(world.virtualWorld, new MemoryPlace(), { password: PASSWORD });
+  const backups = new SimulatedBackups(world.virtualWorld, new MemoryBackupLocation(), {
+    password: PASSWORD,
+  });
   await expect(
     backups.backUp({ mode: 'sentinel', seeds: [{ host: 'a', port: 26379 }] }),
   ).resolves.toBeDefined();

@@ -8,7 +8,7 @@ import { PASSWORD, type ServedOptions } from '../../simulator/serve/served-world
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { addExternalReplica, untilFollowing } from '../../support/served-discovery.js';
 import { callShard } from '../../support/sharded-group.js';
-import { meetMember, startStranger } from '../../support/stranger-node.js';
+import { meetMember, startUnauthenticatedNode } from '../../support/unauthenticated-node.js';
 
 const LOGINS = /cmdstat_(auth|hello)/;
 const TWO_SHARDS = { ...THREE, shardCount: 2 };
@@ -24,7 +24,7 @@ describe.each<[string, ServedOptions]>([
     const ask = connect(world, 'b', isSharded ? 6379 : 7379);
     ask('AUTH', PASSWORD);
     ask('SET', 'key', 'value');
-    const stranger = startStranger(world);
+    const stranger = startUnauthenticatedNode(world);
     stranger('CLUSTER', 'SET-CONFIG-EPOCH', '1000');
     stranger('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
     expect(meetMember(world, stranger, 'a', isSharded)).toBe('OK');
@@ -35,7 +35,7 @@ describe.each<[string, ServedOptions]>([
     expect(stranger('CLUSTER', 'INFO')).toContain('cluster_stats_messages_received:0');
     expect(stranger('INFO', 'commandstats')).not.toMatch(LOGINS);
     const { view } = world.serverOf('a', isSharded ? 1 : undefined)!.cluster!;
-    expect([view.nodeCount, view.electsInShard]).toEqual([isSharded ? 6 : 9, true]);
+    expect([view.nodeCount, view.usesShardElections]).toEqual([isSharded ? 6 : 9, true]);
   });
 });
 
@@ -52,7 +52,7 @@ test('a rotation of the secret changes that of the bus, and breaks none of its l
   world.advance(3000);
   const { server, cluster } = world.serverOf('a', 1)!;
   const [links, before] = [[...cluster!.bus.links()], server.config.values['cluster-bus-secrets']];
-  expect(world.order('b', 'rotate-secret')).toBeNull();
+  expect(world.adminCommand('b', 'rotate-secret')).toBeNull();
   world.until(() => !server.config.values['cluster-bus-secrets'].includes(before), LIMIT_MS);
   world.advance(1000);
   expect(links.filter(({ isOpen }) => isOpen)).toHaveLength(10);
@@ -78,7 +78,7 @@ describe('an external replica', () => {
 
   test('gets no login from the replica port of a sidecar', () => {
     const { world, commandsAtReplica } = withExternal();
-    const front = world.startFront('front', THREE, { proxy: { replicaPort: 6380 } });
+    const front = world.startSidecarProxy('front', THREE, { proxy: { replicaPort: 6380 } });
     world.until(() => front.isReady, LIMIT_MS);
     call(world, 'a', 'SET', 'key', 'value');
     world.advance(3000);

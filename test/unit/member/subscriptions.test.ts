@@ -6,7 +6,7 @@ import { ClientConnection } from '../../../src/client/connection.js';
 import type { Reply } from '../../../src/client/reply.js';
 import { addressOf, parseMemberName } from '../../../src/member/model/member-list.js';
 import { passwordHash, passwordToken } from '../../../src/member/model/users.js';
-import { answerIn, commandOf, type Topic } from '../../../src/member/peers/protocol.js';
+import { parseResponse, commandOf, type Topic } from '../../../src/member/peers/protocol.js';
 import { call, connect, formed, LIMIT_MS, THREE } from '../../support/served-calls.js';
 import { Counter, DEFAULT_TIMES } from '../../support/silent-machines.js';
 
@@ -18,7 +18,7 @@ function subscribe(world: ServedWorld, host: string, subscribes: Topic) {
   const pushes: Reply[] = [];
   const connection = new ClientConnection(process, {
     address: addressOf(parseMemberName(host), 'peers'),
-    takesPush: (reply) => Array.isArray(reply) && pushes.push(reply[0]) > 0,
+    handlePush: (reply) => Array.isArray(reply) && pushes.push(reply[0]) > 0,
   });
   const send = (command: string[]): void => {
     connection.ask(command, () => undefined);
@@ -41,7 +41,7 @@ test('a subscriber that falls behind gets the latest report, and no queue', () =
   expect(pushes).toHaveLength(2);
   const { changedSettings } = world.machine('a').member!.report;
   expect(changedSettings).toHaveLength(3);
-  expect(answerIn(pushes[1])).toMatchObject({ report: { changedSettings } });
+  expect(parseResponse(pushes[1])).toMatchObject({ report: { changedSettings } });
 });
 
 test('a stream ends when the group gives up its password', () => {
@@ -65,7 +65,7 @@ test('a healthy member reconciles only for its resync, also under writes', () =>
 
 test('an idle proxy holds four connections, and sends less than one message a second', () => {
   const world = formed(OPTIONS);
-  world.startFront('front', OPTIONS);
+  world.startSidecarProxy('front', OPTIONS);
   expect(call(world, 'front', 'SET', 'key', '1')).toBe('OK');
   world.advance(10_000);
   const write = vi.spyOn(ConnectionEnd.prototype, 'write');
@@ -85,25 +85,23 @@ test('an idle proxy holds four connections, and sends less than one message a se
 test('proxies follow a lost machine without a search, whichever members they have chosen', () => {
   const world = formed(OPTIONS);
   const hosts = Array.from({ length: 8 }, (_, index) => `front-${index}`);
-  const fronts = hosts.map((host) => world.startFront(host, OPTIONS));
+  const fronts = hosts.map((host) => world.startSidecarProxy(host, OPTIONS));
   world.advance(3000);
   const counters = hosts.map((host, index) => new Counter(world, host, 6379, 20 + 40 * index));
   world.advance(500);
   world.losePower(world.masters[0]);
   expect(world.holdsWithin(() => fronts.some(({ proxy }) => proxy.isSearching), 12_000)).toBe(false);
-  expect(counters.filter(({ problem, longestWaitMs }) => problem !== null || longestWaitMs > 600)).toEqual(
-    [],
-  );
+  expect(counters.filter(({ problem, maxLatencyMs }) => problem !== null || maxLatencyMs > 600)).toEqual([]);
 });
 
 test('a proxy finds the master while all member processes hang', () => {
   const world = formed(OPTIONS);
-  const front = world.startFront('front', { members: ['a'] });
+  const front = world.startSidecarProxy('front', { members: ['a'] });
   const ask = connect(world, 'front');
   expect([ask('AUTH', PASSWORD), ask('INCR', 'n')]).toEqual(['OK', 1]);
   world.advance(3000);
   for (const host of THREE.members) world.machine(host).process.pause();
-  world.killPart(world.masters[0], 'server');
+  world.killComponent(world.masters[0], 'server');
   expect(ask('INCR', 'n')).toBe(2);
   for (const host of THREE.members) world.machine(host).process.resume();
   world.until(() => !front.proxy.isSearching, LIMIT_MS);
@@ -111,7 +109,7 @@ test('a proxy finds the master while all member processes hang', () => {
 
 test('a proxy outlasts the only member that it was given', () => {
   const world = formed();
-  world.startFront('front', { members: ['a'] });
+  world.startSidecarProxy('front', { members: ['a'] });
   expect(call(world, 'front', 'INCR', 'n')).toBe(1);
   world.advance(3000);
   world.kill('a');
@@ -120,7 +118,7 @@ test('a proxy outlasts the only member that it was given', () => {
 
 test('a proxy warns when the group gives up its password', () => {
   const world = formed(THREE, new ServedWorld({}, 'warning'));
-  world.startFront('front', THREE);
+  world.startSidecarProxy('front', THREE);
   expect(call(world, 'front', 'INCR', 'n')).toBe(1);
   for (const host of THREE.members) world.machine(host).passwords = ['another'];
   world.advance(6000);

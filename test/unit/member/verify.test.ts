@@ -3,8 +3,8 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
 import { Screen } from '../../../src/apps/vedette/screen.js';
-import { MemberAccess } from '../../../src/apps/vedette/serve/member-access.js';
-import { PLAIN_ORDERS } from '../../../src/operations/monitoring/model/served/command-words.js';
+import { MemberClient } from '../../../src/apps/vedette/serve/member-client.js';
+import { PLAIN_COMMANDS } from '../../../src/operations/monitoring/model/managed/admin-command-steps.js';
 import { resync } from '../../../src/apps/vedette/verify/resync.js';
 import { verify } from '../../../src/apps/vedette/verify/verify.js';
 import type { MemberName } from '../../../src/member/model/member-list.js';
@@ -22,12 +22,12 @@ async function run(
 ): Promise<string> {
   const platform = world.virtualWorld.createProcess(`operator-${Math.round(world.nowMs)}`);
   const terminal = new ScriptedTerminal(false);
-  const access = new MemberAccess(platform, { password: PASSWORD });
+  const access = new MemberClient(platform, { password: PASSWORD });
   const ending = command(
     access,
     new Screen(terminal, platform, false),
     `${host}:6379` as MemberName,
-    PLAIN_ORDERS,
+    PLAIN_COMMANDS,
   ).then((status) => `${status} ${terminal.output}`, String);
   while ((await Promise.race([ending, setImmediate(null)])) === null) {
     world.advance(10);

@@ -1,6 +1,6 @@
 /** The ways of an application to a group: a proxy on its own machine, or members that send it away when they are cut off. */
 import { describe, expect, test } from 'vitest';
-import type { FrontSettings } from '../../../src/member/model/settings.js';
+import type { SidecarSettings } from '../../../src/member/model/settings.js';
 import { PASSWORD, ServedWorld } from '../../simulator/serve/served-world.js';
 import { VirtualClient } from '../../support/proxied-cluster.js';
 import type { ErrorReply } from '../../support/resp.js';
@@ -11,14 +11,14 @@ const LOGIN = `AUTH ${PASSWORD}`;
 let clientCount = 0;
 
 function clientOf(world: ServedWorld, host: string, port = 6379): VirtualClient {
-  return new VirtualClient(world.parts, `application-${++clientCount}`, {
+  return new VirtualClient(world.components, `application-${++clientCount}`, {
     host: world.virtualWorld.host(host).address,
     port,
   });
 }
 
-function withFront(world: ServedWorld, settings?: Partial<FrontSettings>): ServedWorld {
-  const front = world.startFront('front', THREE, settings);
+function withFront(world: ServedWorld, settings?: Partial<SidecarSettings>): ServedWorld {
+  const front = world.startSidecarProxy('front', THREE, settings);
   world.until(() => front.isReady, LIMIT_MS);
   return world;
 }
@@ -71,7 +71,7 @@ describe('a proxy that is no member', () => {
     ['cluster', NINE],
   ])('lets commands wait for a %s that does not exist yet', (_kind, options) => {
     const world = new ServedWorld();
-    const front = world.startFront('front', options);
+    const front = world.startSidecarProxy('front', options);
     world.advance(100);
     const client = clientOf(world, 'front');
     client.send(LOGIN, 'INCR n');
@@ -86,7 +86,7 @@ describe('a proxy that is no member', () => {
     ['it is not part of a cluster', NINE, PASSWORD],
   ])('ends the wait at its limit, and tells of a member that %s', (reason, options, password) => {
     const world = formed({ members: ['a'] });
-    world.startFront('front', options, { passwords: () => [password], proxy: { maxWaitMs: 700 } });
+    world.startSidecarProxy('front', options, { passwords: () => [password], proxy: { maxWaitMs: 700 } });
     world.advance(100);
     const client = clientOf(world, 'front');
     client.send('GET a');

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { argumentsOf } from '../../../src/engine/commands/argument-syntax.js';
 import { dataCommands } from '../../../src/engine/commands/index.js';
 import { Kind } from '../../../src/proxy/commands/kinds.js';
-import { kindOfArguments, kindOfName } from '../../../src/proxy/commands/names.js';
+import { kindOfArguments, kindOfName } from '../../../src/proxy/commands/command-table.js';
 import { withRemainingTimeout } from '../../../src/proxy/commands/timeouts.js';
 
 function kindOf(line: string): Kind {

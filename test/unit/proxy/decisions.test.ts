@@ -1,30 +1,31 @@
 /** The pure decisions of the proxy, as tables. */
 import { describe, expect, it } from 'vitest';
 import { effectOf, Kind } from '../../../src/proxy/commands/kinds.js';
-import { kindOfName } from '../../../src/proxy/commands/names.js';
-import { RefusalJudge } from '../../../src/proxy/commands/refusals.js';
+import { kindOfName } from '../../../src/proxy/commands/command-table.js';
+import { RefusalClassifier } from '../../../src/proxy/commands/refusals.js';
 import { BLOCKED_BY_DISK } from '../../../src/replication/group/acknowledgement-gate.js';
-import { ElementStarts } from '../../../src/proxy/framing/element-starts.js';
+import { ElementPrefixes } from '../../../src/proxy/framing/element-prefixes.js';
 import {
-  decideFates,
+  decideDispositions,
   failuresOf,
   type CommandInFlight,
-  type Fact,
-  type Fate,
-} from '../../../src/proxy/in-flight/fates.js';
+  type KnownOutcome,
+  type Disposition,
+} from '../../../src/proxy/in-flight/dispositions.js';
 import {
   judgeSilence,
   NO_SUSPICION,
-  purposeOf,
-  type Ending,
+  deliberateCloseReason,
+  type Disconnect,
   type Expectation,
-  type Sighting,
-  type Testimony,
-} from '../../../src/proxy/links/verdicts.js';
+  type LinkStatus,
+  type ServerEvidence,
+} from '../../../src/proxy/links/link-diagnosis.js';
 import { encodeRequest } from '../../support/resp.js';
 
 const kindOf = (name: string): Kind => kindOfName(Buffer.from(name), 0, name.length);
-const codesOf = (fates: Fate[]): string => fates.map((fate) => fate.toString().split(/\s/)[0]).join(' ');
+const codesOf = (fates: Disposition[]): string =>
+  fates.map((fate) => fate.toString().split(/\s/)[0]).join(' ');
 const line = (text: string): Buffer => Buffer.from(`${text}\r\n`);
 
 describe('the fate of commands in flight', () => {
@@ -32,10 +33,10 @@ describe('the fate of commands in flight', () => {
   function inFlight(text: string): CommandInFlight {
     const [name, ...words] = text.split(' ');
     const known = words.join(' ');
-    let fact = { is: known } as Fact;
+    let fact = { is: known } as KnownOutcome;
     if (known === 'refused') fact = { is: 'refused', reply: line('-NOREPLICAS') };
     else if (!/^[a-z]/.test(known)) fact = { is: 'answered', reply: line(known) };
-    return { kind: kindOf(name), effect: effectOf(kindOf(name)), fact };
+    return { kind: kindOf(name), effect: effectOf(kindOf(name)), outcome: fact };
   }
 
   // prettier-ignore
@@ -65,7 +66,7 @@ describe('the fate of commands in flight', () => {
     ['multi +OK, get executed, incr +QUEUED', '+OK again again'],
     ['incr settled, incr not run', 'settled again'],
   ])('%s: %s', (commands, expected) => {
-    const fates = decideFates(commands.split(', ').map(inFlight), null);
+    const fates = decideDispositions(commands.split(', ').map(inFlight), null);
     expect(codesOf(fates)).toBe(expected);
   });
 
@@ -76,7 +77,7 @@ describe('the fate of commands in flight', () => {
     const commands = text
       .split(', ')
       .map((each, index, all) => ({ ...inFlight(each), isBlamed: index === all.length - 1 }));
-    expect(codesOf(decideFates(commands, null))).toBe(expected);
+    expect(codesOf(decideDispositions(commands, null))).toBe(expected);
   });
 
   it('lets QUIT succeed among commands that are given up', () => {
@@ -84,16 +85,16 @@ describe('the fate of commands in flight', () => {
   });
 
   it('counts the commands that were queued before', () => {
-    const [exec] = decideFates([inFlight('exec unknown')], effectOf(Kind.Write));
+    const [exec] = decideDispositions([inFlight('exec unknown')], effectOf(Kind.Write));
     expect(exec.toString()).toMatch(/^-UNCONFIRMED/);
-    expect(decideFates([inFlight('exec unknown')], effectOf(Kind.Read))).toEqual(['again']);
+    expect(decideDispositions([inFlight('exec unknown')], effectOf(Kind.Read))).toEqual(['again']);
   });
 });
 
 describe('an error proves that its command has had no effect', () => {
   const TEXT = 'NOREPLICAS Not enough good replicas to write.';
   const WRITE = "redis.call('SET',KEYS[1],1)";
-  const judge = new RefusalJudge((digest) => (digest === 'known' ? WRITE : null));
+  const judge = new RefusalClassifier((digest) => (digest === 'known' ? WRITE : null));
 
   it.each([
     ['set k 1', `-${TEXT}`, false, 'not yet'],
@@ -119,10 +120,11 @@ describe('an error proves that its command has had no effect', () => {
 });
 
 describe('a silent link', () => {
-  const open = (input: string): Sighting => ({ is: 'open', input });
-  const times = (count: number, sighting: Sighting): Sighting[] => new Array<Sighting>(count).fill(sighting);
+  const open = (input: string): LinkStatus => ({ is: 'open', input });
+  const times = (count: number, sighting: LinkStatus): LinkStatus[] =>
+    new Array<LinkStatus>(count).fill(sighting);
 
-  it.each<[string, Sighting[], Expectation, number]>([
+  it.each<[string, LinkStatus[], Expectation, number]>([
     ['to which the server owes nothing', times(9, open('7')), 'reply', 3],
     ['that the server does not have', times(9, { is: 'gone' }), 'end of block', 3],
     ['whose command is blocked', times(99, { is: 'waiting' }), 'end of block', 0],
@@ -142,17 +144,23 @@ describe('a silent link', () => {
 });
 
 describe('a server has ended a link on purpose', () => {
-  const ENDING: Ending = { cause: 'reset', wasListening: false, wasSlow: false, wasIdle: false, repeats: 1 };
-  const STOCK: Testimony = {
-    sighting: { is: 'gone' },
+  const ENDING: Disconnect = {
+    cause: 'reset',
+    wasListening: false,
+    wasSlow: false,
+    wasIdle: false,
+    repeats: 1,
+  };
+  const STOCK: ServerEvidence = {
+    linkStatus: { is: 'gone' },
     isStock: true,
     hasSparedProxy: true,
     hasDisconnected: false,
     isExact: false,
   };
 
-  it.each<[Partial<Ending>, Partial<Testimony>, boolean]>([
-    [{}, { isStock: false, isExact: true, sighting: { is: 'dismissed', reason: 'timeout' } }, true],
+  it.each<[Partial<Disconnect>, Partial<ServerEvidence>, boolean]>([
+    [{}, { isStock: false, isExact: true, linkStatus: { is: 'dismissed', reason: 'timeout' } }, true],
     [{ cause: 'closed', wasIdle: true, repeats: 9 }, { isStock: false, isExact: true }, false],
     [{}, {}, false],
     [{}, { hasDisconnected: true }, true],
@@ -164,13 +172,15 @@ describe('a server has ended a link on purpose', () => {
     [{ repeats: 3 }, {}, true],
     [{ cause: 'closed', repeats: 9 }, { isStock: false }, false],
   ])('%j, %j: %s', (ending, testimony, expected) => {
-    expect(purposeOf({ ...ENDING, ...ending }, { ...STOCK, ...testimony }) !== null).toBe(expected);
+    expect(deliberateCloseReason({ ...ENDING, ...ending }, { ...STOCK, ...testimony }) !== null).toBe(
+      expected,
+    );
   });
 });
 
 it('the elements of an array are found in its pieces', () => {
   const found: string[] = [];
-  const elements = new ElementStarts((index, beginning) =>
+  const elements = new ElementPrefixes((index, beginning) =>
     found.push(`${index} ${beginning.latin1Slice(0, 3)}`),
   );
   for (const piece of ['*2\r\n$600\r\n', 'x'.repeat(600), '\r\n:1\r\n+OK\r\n', '-ERR\r\n'])

@@ -38,11 +38,15 @@ it('a queue that is never empty keeps its commands apart beyond a gigabyte', () 
 });
 
 describe('large buffers', () => {
-  function accountWith(plentyBytes: number) {
+  function accountWith(preallocationLimitBytes: number) {
     const turnEnds: TurnEnd[] = [];
-    const pool = new BufferPool({ endOfTurn: (callback) => turnEnds.push(callback) }, 65_536, plentyBytes);
+    const pool = new BufferPool(
+      { endOfTurn: (callback) => turnEnds.push(callback) },
+      65_536,
+      preallocationLimitBytes,
+    );
     const endTurn = (): void => turnEnds.splice(0).forEach((callback) => callback());
-    return { usedBytes: 0, plentyBytes, pool, endTurn };
+    return { usedBytes: 0, preallocationLimitBytes, pool, endTurn };
   }
 
   function bufferAfterUse(queue: ByteQueue): Buffer {

@@ -4,7 +4,7 @@ import { createLogger } from '../../../src/base/log/logger.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import type { ProxySettings } from '../../../src/proxy/settings.js';
 import { MASTER_NAME, SENTINEL_PORT, SimulatedSentinels } from '../../simulator/world/simulated-sentinels.js';
-import { VirtualClient, type Words } from '../../support/proxied-cluster.js';
+import { VirtualClient, type Args } from '../../support/proxied-cluster.js';
 import type { TestReply } from '../../support/resp.js';
 
 const SERVERS = ['server-1', 'server-2', 'server-3'];
@@ -39,7 +39,7 @@ class Group {
   }
 
   /** Returns a client that has the replies to these commands. */
-  connect(commands: readonly Words[], port = PORT): VirtualClient {
+  connect(commands: readonly Args[], port = PORT): VirtualClient {
     const client = new VirtualClient(this.world, `client-${++this.clientCount}`, {
       host: this.world.address('proxy'),
       port,

@@ -187,7 +187,7 @@ it.each([2, 3])('a SUNSUBSCRIBE that crosses the move of its slot shifts no repl
   const heal = cluster.network.partitionOneWay(['proxy'], ['m1']);
   client.send('SUNSUBSCRIBE b', 'GET {f}1', 'GET {f}2');
   cluster.world.advance(5);
-  cluster.moveWhole('b', 'm2');
+  cluster.moveAtomically('b', 'm2');
   cluster.world.until(() => cluster.ownerOf('b') === 'm2');
   cluster.world.advance(5);
   heal();
@@ -221,11 +221,11 @@ it('a sequence agrees with a plain list of all commands', () => {
         if (action === 'reply') {
           pending.shift()?.answer();
         } else if (action === 'own') {
-          const command = sequence.addOwn(size);
+          const command = sequence.addInternal(size);
           pending.push({
             isOwn: true,
             tag: tagOf(++count, size),
-            answer: () => sequence.onOwnAnswered(command),
+            answer: () => sequence.onInternalReplied(command),
           });
         } else {
           const bytes = encodeRequest(['GET', 'k'.repeat(size)]);
@@ -238,8 +238,8 @@ it('a sequence agrees with a plain list of all commands', () => {
             answer: () => queue.shift(),
           });
         }
-        expect(sequence.lastAnswered).toBe(count - pending.length);
-        expect(sequence.unanswered()).toEqual(pending.map(({ isOwn, tag }) => ({ isOwn, tag })));
+        expect(sequence.lastReplied).toBe(count - pending.length);
+        expect(sequence.awaitingReply()).toEqual(pending.map(({ isOwn, tag }) => ({ isOwn, tag })));
       }
     }),
   );

@@ -10,7 +10,7 @@ test('a server that keeps loaded scripts for ever gets a bounded amount of those
     for (let count = 0; count < 400; count++) store.add(`return ${failover}.${count}`, 'EVAL');
     store.add('return "usual"', 'EVAL');
     const sources = store.pinnable(store.sources);
-    store.notePinned(sources);
+    store.recordPinned(sources);
     expect(sources).toEqual(expect.arrayContaining(['return "loaded"', 'return "usual"']));
     for (const source of sources) received.add(source);
   }

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { CommandLink } from '../../../src/client/command-link.js';
 import { ReplyError, type Reply } from '../../../src/client/reply.js';
 import { createLogger } from '../../../src/base/log/logger.js';
-import { blameFor, isBlamed } from '../../../src/proxy/in-flight/blame.js';
+import { blameFor, isBlamed } from '../../../src/proxy/in-flight/poison-commands.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import { encodeCommand } from '../../../src/base/resp/command-writer.js';
 import { MASTER_NAME, SENTINEL_PORT } from '../../simulator/world/simulated-sentinels.js';

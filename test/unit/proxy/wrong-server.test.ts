@@ -1,7 +1,7 @@
 /** A proxy has come to another server than the master, and the sentinels have no news for it. The time is virtual. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createLogger } from '../../../src/base/log/logger.js';
-import { REUSE_MS } from '../../../src/base/platform/host-names.js';
+import { CACHE_TTL_MS } from '../../../src/base/platform/dns-cache.js';
 import { InfoWriter } from '../../../src/engine/server/info.js';
 import { Proxy } from '../../../src/proxy/proxy.js';
 import { ProxiedGroup } from '../../support/proxied-group.js';
@@ -28,7 +28,7 @@ it('a proxy leaves the replica to which a stale name has led', () => {
   const { world, proxy } = start();
   const { network } = world.virtualWorld;
   network.names.set('server-1', world.address('server-2'));
-  world.advance(REUSE_MS);
+  world.advance(CACHE_TTL_MS);
   network.cut('proxy', 'server-1');
   world.advance(3000);
   expect(proxy.master).toBeNull();

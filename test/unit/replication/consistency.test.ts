@@ -1,7 +1,7 @@
 /** The consistency check of a durable group, in virtual time. */
 import { expect, test } from 'vitest';
 import { CheckedGroup } from '../../support/checked-group.js';
-import type { Words } from '../../support/parted-group.js';
+import type { Args } from '../../support/diverged-group.js';
 
 const LATER_MS = 4_102_444_800_000;
 /** Each type in a small form, and in one that is hashed in steps. */
@@ -21,7 +21,7 @@ for name, size in pairs({small = 5, large = 2500}) do
   redis.call('HPEXPIREAT', 'hash:' .. name, '${LATER_MS}', 'FIELDS', 1, 2)
 end`;
 
-const CHANGES = ['small', 'large'].flatMap((size): Words[] => [
+const CHANGES = ['small', 'large'].flatMap((size): Args[] => [
   ['SETRANGE', `string:${size}`, size === 'small' ? 204 : 102_499, 'y'],
   ['LMOVE', `list:${size}`, `list:${size}`, 'LEFT', 'RIGHT'],
   ['SREM', `set:${size}`, '9223372036854775801'],

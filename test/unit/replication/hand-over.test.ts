@@ -99,7 +99,7 @@ describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER'
   it('completes a FAILOVER in which it has become a replica already', () => {
     const group = startGroup(lines, {}, []);
     group.send('server-1', ['FAILOVER', 'TO', group.address('server-2'), `${SERVER_PORT}`], () => undefined);
-    group.until(() => group.service('server-1').replication.failover.isHandingOver);
+    group.until(() => group.service('server-1').replication.failover.isSwitchingOver);
     expect(terminate(group, 'server-1')).toBeLessThan(100);
     expect(group.role('server-2')).toBe('master');
   });
@@ -115,7 +115,7 @@ describe.each(Object.entries(MODES))('a %s master that shuts down with FAILOVER'
   it('tries the next replica if the first one dies in the hand-over', () => {
     const group = startGroup(lines, { 'server-2': ['replica-priority 1'] });
     group.processOf('server-1').signal('SIGTERM');
-    group.until(() => group.service('server-1').replication.failover.isHandingOver);
+    group.until(() => group.service('server-1').replication.failover.isSwitchingOver);
     group.kill('server-2');
     expect(group.until(() => !group.member('server-1').isRunning)).toBeLessThan(2500);
     expect(group.role('server-3')).toBe('master');

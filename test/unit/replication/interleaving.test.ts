@@ -1,6 +1,6 @@
 /** A full resynchronisation whose writes exceed the output limit of replicas. */
 import { describe, expect, it } from 'vitest';
-import { Channel, ChannelSplitter, partHeader } from '../../../src/replication/interleaving.js';
+import { Channel, ChannelSplitter, frameHeader } from '../../../src/replication/interleaving.js';
 import { PORT, ReplicationWorld, type ReplicatedServer } from '../../support/replication-world.js';
 
 const KEYS = 300;
@@ -116,7 +116,7 @@ describe('ChannelSplitter', () => {
     return got;
   }
   const part = (channel: Channel, text: string): Buffer[] => [
-    partHeader(channel, text.length),
+    frameHeader(channel, text.length),
     Buffer.from(text),
   ];
 

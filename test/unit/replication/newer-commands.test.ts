@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { kindOf, type Announcements } from '../../../src/replication/master/replica-kind.js';
-import { NAME_LENGTHS, NAMES_WITH_RULES, NewerCommands } from '../../../src/replication/newer-commands.js';
+import { kindOf, type HandshakeCapabilities } from '../../../src/replication/master/replica-kind.js';
+import {
+  NAME_LENGTH_LIMIT,
+  NAMES_WITH_RULES,
+  NewerCommands,
+} from '../../../src/replication/newer-commands.js';
 import { StreamBarriers } from '../../../src/replication/stream-barriers.js';
 import { encodeRequest } from '../../support/resp.js';
 import { ClusterWorld } from '../../support/cluster-world.js';
@@ -126,7 +130,7 @@ describe('the table of commands', () => {
 
   it('has the command of each rule, and the search finds its name', () => {
     expect(NAMES_WITH_RULES.filter((name) => commands.find(name) === undefined)).toEqual([]);
-    expect(NAMES_WITH_RULES.filter((name) => name.length >= NAME_LENGTHS)).toEqual([]);
+    expect(NAMES_WITH_RULES.filter((name) => name.length >= NAME_LENGTH_LIMIT)).toEqual([]);
   });
 });
 
@@ -146,7 +150,7 @@ describe('a barrier', () => {
 });
 
 describe('the kind of a replica', () => {
-  const plain: Announcements = {
+  const plain: HandshakeCapabilities = {
     listeningPort: 1,
     readsAllDialects: false,
     isRedis8: false,

@@ -46,7 +46,7 @@ describe('full resynchronisation', () => {
     const world = new ReplicationWorld();
     const [master, replica] = [world.start('master'), world.start('replica', { 'repl-diskless-load': load })];
     master.call('SET', 'a', '1');
-    master.persistence.snapshots.takeFunctions(['#!lua name=lib\n']);
+    master.persistence.snapshots.installFunctions(['#!lua name=lib\n']);
     let attempts = 0;
     replica.server.functions = {
       sources: () => [],

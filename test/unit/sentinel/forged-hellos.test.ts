@@ -206,7 +206,7 @@ test('vedette status reads all servers, but does not log in at the one that only
   }
   survey.close();
   const { byAddress } = await reading;
-  expect(byAddress.get(`${group.falseSentinel.host}:${SENTINEL_PORT}`)?.answer?.masters).toHaveLength(1);
+  expect(byAddress.get(`${group.falseSentinel.host}:${SENTINEL_PORT}`)?.response?.masters).toHaveLength(1);
   expect([...byAddress.values()].filter(({ kind }) => kind === 'server')).toHaveLength(2);
   expect(group.falseMaster.received).toEqual([]);
 });
@@ -283,7 +283,9 @@ describe.each([undefined, 'default', 'client'])("the servers' login with the use
     await pass(3000);
     await started;
     const readings = [...monitor.survey.readings.byAddress.values()];
-    const monitored = readings.filter(({ kind, answer }) => kind === 'sentinel' && answer !== null).length;
+    const monitored = readings.filter(
+      ({ kind, response }) => kind === 'sentinel' && response !== null,
+    ).length;
     group.kill('sentinel-1');
     discovery.askFirst({ host: group.falseSentinel.host, port: SENTINEL_PORT });
     const resolved = discovery.resolve().then(

@@ -84,8 +84,8 @@ test('a stranger gains nothing by passing the challenge on to a real sentinel', 
   group.stranger.script = ([, subcommand, masterName, user, host, port, nonce]) => {
     if (subcommand !== 'PROVE') return '-NOAUTH\r\n';
     const challenge = { masterName, user, host, port: Number(port), nonce };
-    expect(peerLogins.answer(challenge)).toBeNull();
-    const digests = peerLogins.answer({ ...challenge, host: group.address('sentinel-2') })!;
+    expect(peerLogins.respondToChallenge(challenge)).toBeNull();
+    const digests = peerLogins.respondToChallenge({ ...challenge, host: group.address('sentinel-2') })!;
     return `*${digests.length}\r\n${digests.map(bulk).join('')}`;
   };
   group.kill('sentinel-2');

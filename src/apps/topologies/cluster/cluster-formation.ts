@@ -34,7 +34,7 @@ export function slotRanges(masterCount: number): (readonly [number, number])[] {
 export async function formCluster(
   platform: Platform,
   plan: ClusterRoles,
-  leftMs: () => number,
+  remainingMs: () => number,
 ): Promise<void> {
   const { masters, replicas } = plan;
   const nodes = [...masters, ...replicas];
@@ -46,11 +46,11 @@ export async function formCluster(
     // Different epochs from the start, so that the masters need not resolve a collision.
     ...nodes.map((node, index) => node.call('CLUSTER', 'SET-CONFIG-EPOCH', String(index + 1))),
   ]);
-  await introduceAll(platform, nodes, leftMs);
+  await introduceAll(platform, nodes, remainingMs);
   await Promise.all(
     replicas.map(async (replica, index) => {
       const masterId = String(await masters[index % masters.length]!.call('CLUSTER', 'MYID'));
-      await waitUntil(platform, leftMs(), () => replicationRefusal(replica, masterId));
+      await waitUntil(platform, remainingMs(), () => replicationRefusal(replica, masterId));
     }),
   );
 }
@@ -61,28 +61,28 @@ type Pair = readonly [Member, Member];
 export async function introduceAll(
   platform: Pick<Platform, 'timers' | 'clock'>,
   nodes: readonly Member[],
-  leftMs: () => number,
+  remainingMs: () => number,
 ): Promise<void> {
   let introducedAtMs = -Infinity;
   let introduced: readonly Pair[] = [];
-  let mostAtOnce = Infinity;
-  await waitUntil(platform, leftMs(), async () => {
+  let maxConcurrent = Infinity;
+  await waitUntil(platform, remainingMs(), async () => {
     const known = await Promise.all(nodes.map((node) => knownTo(node, nodes)));
-    const strangers = nodes.flatMap((node, index) =>
+    const unknownNodes = nodes.flatMap((node, index) =>
       nodes
         .slice(index + 1)
         .filter((other) => !known[index]!.has(other) || !known[nodes.indexOf(other)]!.has(node))
         .map((other): Pair => [node, other]),
     );
-    const [first] = strangers;
+    const [first] = unknownNodes;
     if (first === undefined) return null;
     const nowMs = platform.clock.monotonicMs();
-    const hasFailed = introduced.some(([a, b]) => strangers.some(([c, d]) => a === c && b === d));
+    const hasFailed = introduced.some(([a, b]) => unknownNodes.some(([c, d]) => a === c && b === d));
     if (!hasFailed || nowMs - introducedAtMs >= INTRODUCE_AGAIN_MS) {
       // An overloaded machine may complete a few handshakes in time but not all concurrently, especially with TLS.
-      if (hasFailed) mostAtOnce = Math.max(1, Math.floor(introduced.length / 2));
+      if (hasFailed) maxConcurrent = Math.max(1, Math.floor(introduced.length / 2));
       introducedAtMs = nowMs;
-      introduced = strangers.slice(0, mostAtOnce);
+      introduced = unknownNodes.slice(0, maxConcurrent);
       await Promise.all(introduced.map(([node, other]) => meet(node, other)));
     }
     return `${first[0].name} and ${first[1].name} do not know each other`;

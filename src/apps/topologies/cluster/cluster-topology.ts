@@ -9,7 +9,7 @@ import { coversSlot } from './cluster-view.js';
 import { linesWith, resumedConfiguration, serverConfiguration } from '../configuration.js';
 import { ACKNOWLEDGEMENTS, acknowledgementsFor, durableDirectives } from '../durability.js';
 import { guardSetting } from '../guards.js';
-import type { KeptCluster } from '../kept-members.js';
+import type { SavedCluster } from '../saved-topology.js';
 import { Member } from '../member.js';
 import type { Engine } from '../programs.js';
 import { isAtLeast, productOf } from '../stock-programs.js';
@@ -41,7 +41,7 @@ export interface ClusterTopologySettings extends TopologySettings {
    * The state that an earlier run left in `directory`. The cluster continues with its ports, roles, data and
    * configuration. There must be as many engines as nodes. Of the other options only `nodeTimeoutMs`, `isDurable`, `isFast`, `hasGuards`, `proxyPort` and `hasTls` apply then.
    */
-  readonly kept?: KeptCluster;
+  readonly kept?: SavedCluster;
 }
 
 /** Difference between the ports of a node and of its cluster bus. */
@@ -124,8 +124,8 @@ export class ClusterTopology extends Topology {
       this.proxy = await startTopologyProxy(this.platform, this, { cluster }, proxyPort);
   }
 
-  override async startAnew(): Promise<void> {
-    await super.startAnew();
+  override async restartFresh(): Promise<void> {
+    await super.restartFresh();
     this.proxy?.forgetCluster();
   }
 
@@ -159,8 +159,8 @@ export class ClusterTopology extends Topology {
 
   /** The replicas of a master, as it sees them, or else as another running node does. */
   async replicasOf(master: Member): Promise<Member[]> {
-    const asked = [master, ...this.nodes].find(({ state }) => state === 'running');
-    const view = asked === undefined ? [] : await viewOf(asked);
+    const queried = [master, ...this.nodes].find(({ state }) => state === 'running');
+    const view = queried === undefined ? [] : await viewOf(queried);
     const id = view.find(({ address }) => address?.port === master.address.port)?.id;
     return view
       .filter(({ masterId }) => masterId !== null && masterId === id)
@@ -175,23 +175,23 @@ export class ClusterTopology extends Topology {
     await this.relay(this.nodes, ({ address }) => withBuses([address.port]));
   }
 
-  protected override async bringUp(leftMs: () => number): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.start(leftMs())));
+  protected override async bringUp(remainingMs: () => number): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.start(remainingMs())));
     if (this.tls !== null) await this.setNodeTimeout(FORMING_TIMEOUT_MS);
     if (this.options.kept === undefined) {
       const plan = { masters: this.firstMasters, replicas: this.firstReplicas };
-      await formCluster(this.platform, plan, leftMs);
+      await formCluster(this.platform, plan, remainingMs);
     }
-    await this.waitReady(leftMs());
+    await this.waitReady(remainingMs());
     if (this.tls !== null) await this.setNodeTimeout(0);
     if (this.options.kept !== undefined) this.mastersAtStart = await this.currentMasters();
   }
 
   /** Sets each node's timeout to its configured value, or to `minMs` if that is greater. */
-  private async setNodeTimeout(leastMs: number): Promise<void> {
+  private async setNodeTimeout(minMs: number): Promise<void> {
     await Promise.all(
       this.nodes.map((node) => {
-        const timeoutMs = Math.max(leastMs, Number(node.configured(NODE_TIMEOUT) ?? REDIS_NODE_TIMEOUT_MS));
+        const timeoutMs = Math.max(minMs, Number(node.configured(NODE_TIMEOUT) ?? REDIS_NODE_TIMEOUT_MS));
         return node.call('CONFIG', 'SET', NODE_TIMEOUT, String(timeoutMs));
       }),
     );
@@ -206,20 +206,20 @@ export class ClusterTopology extends Topology {
   private makeNode(index: number, port: number, engine: Engine): Member {
     const { password, serverDirectives, kept, nodeTimeoutMs, isDurable, isFast } = this.options;
     const fast = isFast === true && engine === 'vedette' ? FAST_SETTINGS : {};
-    const place = this.placeOf(`node-${index + 1}`, port);
+    const location = this.locationOf(`node-${index + 1}`, port);
     const network = this.networkDirectives(
-      place.name,
+      location.name,
       ['cluster-announce-ip', 'replica-announce-ip'],
       kept?.nodes[index]!.lines,
     );
     const groupSize = smallestGroupOf(this.options);
-    const ownLines = kept?.nodes[index]!.lines ?? linesOf(serverDirectives, index);
-    const guards = guardSetting(this.options, engine, ownLines);
+    const extraLines = kept?.nodes[index]!.lines ?? linesOf(serverDirectives, index);
+    const guards = guardSetting(this.options, engine, extraLines);
     const bus = { [BUS_PROTECTION]: this.tls === null && this.protectingBus.includes(engine) ? 'no' : null };
     const configuration =
       kept === undefined
         ? serverConfiguration({
-            ...place,
+            ...location,
             master: null,
             password,
             directives: [
@@ -230,11 +230,11 @@ export class ClusterTopology extends Topology {
               ...linesWith(fast),
               ...linesWith(guards),
               ...linesWith(bus),
-              ...ownLines,
+              ...extraLines,
             ],
           })
-        : resumedConfiguration(kept.nodes[index]!.lines, place.directory, {
-            ...place.listening,
+        : resumedConfiguration(kept.nodes[index]!.lines, location.directory, {
+            ...location.listening,
             ...network,
             appendonly: 'yes',
             ...fast,
@@ -244,7 +244,7 @@ export class ClusterTopology extends Topology {
             ...(isDurable === true ? { [ACKNOWLEDGEMENTS]: String(acknowledgementsFor(groupSize)) } : {}),
           });
     return new Member(this.platform, {
-      ...place,
+      ...location,
       engine,
       configuration,
     });

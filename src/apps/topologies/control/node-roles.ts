@@ -45,7 +45,7 @@ export class NodeRoles implements Roles {
       if (owner !== null && owner !== before) successor = owner;
     }
     if (successor === null) return 'every slot is where it was';
-    return (await this.brokenForMost()) ?? (await acknowledgingProblem(successor)) ?? successor;
+    return (await this.majorityStateProblem()) ?? (await acknowledgingProblem(successor)) ?? successor;
   }
 
   async requestSwitchover(master: Member): Promise<void> {
@@ -58,14 +58,14 @@ export class NodeRoles implements Roles {
     return flushMasters(this.inner.firstMasters);
   }
 
-  async noteMasters(): Promise<void> {
+  async recordMasters(): Promise<void> {
     for (const slot of this.owners.keys()) {
       const owner = await this.inner.ownerOf(slot);
       if (owner !== null) this.owners.set(slot, owner);
     }
   }
 
-  async notAsAtFirst(): Promise<string | null> {
+  async initialRolesProblem(): Promise<string | null> {
     const { inner } = this;
     const ranges = slotRanges(inner.firstMasters.length);
     for (const [index, [slot]] of ranges.entries()) {
@@ -74,7 +74,7 @@ export class NodeRoles implements Roles {
     return clusterProblem(inner.nodes, inner.firstMasters.length);
   }
 
-  async unsettled(): Promise<string | null> {
+  async convergenceProblem(): Promise<string | null> {
     const nodes = this.running;
     const views = await Promise.all(nodes.map(viewOf));
     const states = await Promise.all(nodes.map((node) => clusterInfo(node, 'cluster_state')));
@@ -105,7 +105,7 @@ export class NodeRoles implements Roles {
   }
 
   /** Null if most running nodes report a working cluster. */
-  private async brokenForMost(): Promise<string | null> {
+  private async majorityStateProblem(): Promise<string | null> {
     const states = await Promise.all(this.running.map((node) => clusterInfo(node, 'cluster_state')));
     const working = states.filter((state) => state === 'ok').length;
     return working >= majorityOf(states.length)

@@ -11,13 +11,13 @@ export interface Roles {
   masters(): Promise<readonly Member[]>;
   replicasOf(master: Member): Promise<readonly Member[]>;
   /** Records the current masters, to recognise the next failover. */
-  noteMasters(): Promise<void>;
+  recordMasters(): Promise<void>;
   /** The working master that has replaced a recorded one, or the reason why there is none. */
   successor(): Promise<Member | string>;
   /** Checks that all running members agree about the roles, and that the replicas have the data of their masters. */
-  unsettled(): Promise<string | null>;
+  convergenceProblem(): Promise<string | null>;
   /** Checks that all members have their initial roles. */
-  notAsAtFirst(): Promise<string | null>;
+  initialRolesProblem(): Promise<string | null>;
   /**
    * Requests that a replica replace the master of a key.
    * @throws ReplyError if the request is refused

@@ -55,11 +55,11 @@ export class SentinelRoles implements Roles {
     return flushMasters([this.inner.firstMaster]);
   }
 
-  async noteMasters(): Promise<void> {
+  async recordMasters(): Promise<void> {
     this.known = (await this.namedMaster()) ?? this.known;
   }
 
-  async notAsAtFirst(): Promise<string | null> {
+  async initialRolesProblem(): Promise<string | null> {
     const [master, ...replicas] = this.inner.servers as [Member, ...Member[]];
     const named = await this.namedMaster();
     if (named?.master !== master) return `${master.name} is not the master`;
@@ -75,7 +75,7 @@ export class SentinelRoles implements Roles {
     return problems.find((problem) => problem !== null) ?? null;
   }
 
-  async unsettled(): Promise<string | null> {
+  async convergenceProblem(): Promise<string | null> {
     const sentinels = running(this.inner.sentinels);
     const named = await this.namedMaster();
     if (named === null) return 'most sentinels do not agree about the master';
@@ -106,9 +106,9 @@ export class SentinelRoles implements Roles {
     ]);
     const others = sentinels.filter((other) => other !== sentinel);
     return (
-      unseen(sentinel, [asMaster], [master], 'master') ??
-      unseen(sentinel, listOf(asReplicas), replicas, 'slave') ??
-      unseen(sentinel, listOf(asSentinels), others, 'sentinel')
+      firstUnhealthy(sentinel, [asMaster], [master], 'master') ??
+      firstUnhealthy(sentinel, listOf(asReplicas), replicas, 'slave') ??
+      firstUnhealthy(sentinel, listOf(asSentinels), others, 'sentinel')
     );
   }
 
@@ -139,7 +139,7 @@ export class SentinelRoles implements Roles {
 }
 
 /** The first member that is missing or unhealthy among a sentinel's instances, as text. */
-function unseen(
+function firstUnhealthy(
   sentinel: Member,
   instances: readonly Reply[],
   members: readonly Member[],

@@ -1,6 +1,6 @@
 /** The timeline of a topology: the faults of a test and the steps of failovers, in order. */
 import type { FailoverEvent } from '../../../failover/events.js';
-import type { Sighting } from '../../../operations/monitoring/live/local-observer.js';
+import type { ObservedStep } from '../../../operations/monitoring/live/local-observer.js';
 
 /** A fault that a test injected, or its end. */
 export type Fault =
@@ -23,7 +23,7 @@ export type TimelineEntry =
       readonly event: FailoverEvent;
     }
   /** An observation of a member that is a separate process. */
-  | ({ readonly kind: 'sighting' } & Sighting);
+  | ({ readonly kind: 'sighting' } & ObservedStep);
 
 export class Timeline {
   private readonly entries: TimelineEntry[] = [];
@@ -50,7 +50,7 @@ export class Timeline {
     this.entries.push({ kind: 'failover', timeMs: event.timeMs, member, event: withJsonForm(event) });
   }
 
-  sighting(sighting: Sighting): void {
+  sighting(sighting: ObservedStep): void {
     this.disturbed = true;
     this.entries.push({ kind: 'sighting', ...sighting });
   }

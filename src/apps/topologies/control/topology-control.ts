@@ -17,7 +17,7 @@ import type { LinkFaults } from './link-faults.js';
 import type { Roles } from './roles.js';
 import type { Fault, Timeline } from './timeline.js';
 
-export interface ControlParts {
+export interface ControlComponents {
   readonly topology: Topology;
   readonly roles: Roles;
   readonly timeline: Timeline;
@@ -42,12 +42,12 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
 
   constructor(
     private readonly platform: Platform,
-    private readonly parts: ControlParts,
+    private readonly components: ControlComponents,
   ) {
     super();
-    this.topology = parts.topology;
-    this.roles = parts.roles;
-    this.timeline = parts.timeline;
+    this.topology = components.topology;
+    this.roles = components.roles;
+    this.timeline = components.timeline;
   }
 
   /** The reset that is in progress, or null. */
@@ -56,12 +56,12 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
   }
 
   get hasLinks(): boolean {
-    return typeof this.parts.links !== 'string';
+    return typeof this.components.links !== 'string';
   }
 
   /** @throws LabError NOT_SUPPORTED where links cannot be cut */
   get links(): LinkFaults {
-    const { links } = this.parts;
+    const { links } = this.components;
     if (typeof links === 'string') throw new LabError('NOT_SUPPORTED', links);
     return links;
   }
@@ -75,7 +75,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
 
   /** Returns the master of a key, and records it as the baseline for the next failover. @throws LabError NOT_READY */
   async master(key = ''): Promise<Member> {
-    await this.roles.noteMasters();
+    await this.roles.recordMasters();
     return this.roles.master(key);
   }
 
@@ -166,7 +166,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
   }
 
   /** Resolves with the master that has replaced the last reported one, also before the call. @throws LabError NOT_READY */
-  async waitForFailover(limitMs = this.parts.failoverLimitMs): Promise<Member> {
+  async waitForFailover(limitMs = this.components.failoverLimitMs): Promise<Member> {
     let successor: Member | null = null;
     await this.wait(limitMs, async () => {
       const found = await this.roles.successor();
@@ -174,14 +174,14 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
       successor = found;
       return null;
     });
-    await this.roles.noteMasters();
+    await this.roles.recordMasters();
     return successor!;
   }
 
   /** @throws LabError NOT_READY after `limitMs`, with the missing condition */
-  async settled(limitMs = this.parts.failoverLimitMs): Promise<void> {
-    await this.wait(limitMs, () => this.roles.unsettled());
-    await this.roles.noteMasters();
+  async settled(limitMs = this.components.failoverLimitMs): Promise<void> {
+    await this.wait(limitMs, () => this.roles.convergenceProblem());
+    await this.roles.recordMasters();
   }
 
   /** Restores the initial state: no faults, all members running in their initial roles, no data, an empty timeline. */
@@ -195,12 +195,12 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
       // Links stay cut until all members have ended, so that no held data reaches the new ones.
       await Promise.all(topology.members.map((member) => member.kill()));
       if (this.hasLinks) this.links.heal();
-      await topology.startAnew();
+      await topology.restartFresh();
     }
-    const { catchUp } = this.parts;
+    const { catchUp } = this.components;
     // The observer's first query may still have reached the members that were exiting.
     if (catchUp !== undefined) await this.wait(undefined, () => catchUp().then(() => null));
-    await this.roles.noteMasters();
+    await this.roles.recordMasters();
     this.timeline.clear();
     this.emit('reset');
   }
@@ -210,7 +210,7 @@ export class TopologyControl extends EventEmitter<ControlEvents> {
     const isUp = this.topology.members.every(({ state }) => state === 'running');
     if (!isUp || this.timeline.isDisturbed) return false;
     try {
-      if ((await this.roles.notAsAtFirst()) !== null) return false;
+      if ((await this.roles.initialRolesProblem()) !== null) return false;
       await this.roles.flush();
       await this.settled();
       return true;

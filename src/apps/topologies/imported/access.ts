@@ -2,7 +2,7 @@
 import { textFromBytes } from '../../../base/resp/ascii.js';
 
 /** The arguments of a configuration line, as bytes. */
-export type Words = readonly string[];
+export type LineArgs = readonly string[];
 
 /** An extra ACL user that each member gets, because the user's files may disable the default user or contain only password hashes. */
 export const CONTROL_USER = 'vedette-control';
@@ -15,30 +15,30 @@ export interface Access {
   readonly passwords: { readonly server?: string; readonly sentinel?: string };
 }
 
-export function controlUserLine(password: string): Words {
+export function controlUserLine(password: string): LineArgs {
   return ['user', CONTROL_USER, 'on', `>${password}`, '~*', '&*', '+@all'];
 }
 
 /** The last argument of the last line that begins with these arguments. */
-export function lastValue(lines: readonly Words[], ...first: Words): string | undefined {
-  return lines.findLast((words) => first.every((word, index) => words[index] === word))?.at(-1);
+export function lastValue(lines: readonly LineArgs[], ...first: LineArgs): string | undefined {
+  return lines.findLast((args) => first.every((word, index) => args[index] === word))?.at(-1);
 }
 
 /** Whether a connection without a login is refused. */
-export function needsLogin(lines: readonly Words[]): boolean {
+export function needsLogin(lines: readonly LineArgs[]): boolean {
   const rules = defaultRules(lines);
   if (rules === undefined) return (lastValue(lines, 'requirepass') ?? '') !== '';
   return !rules.includes('nopass') || !rules.includes('on');
 }
 
 /** The password of the default user as text; undefined if it needs none, or if the lines have only its hash. */
-export function defaultPassword(lines: readonly Words[]): string | undefined {
+export function defaultPassword(lines: readonly LineArgs[]): string | undefined {
   if (!needsLogin(lines)) return undefined;
   const inRule = defaultRules(lines)?.findLast((rule) => rule.startsWith('>'));
   const password = inRule?.slice(1) ?? lastValue(lines, 'requirepass');
   return password === undefined || password === '' ? undefined : textFromBytes(password);
 }
 
-function defaultRules(lines: readonly Words[]): Words | undefined {
+function defaultRules(lines: readonly LineArgs[]): LineArgs | undefined {
   return lines.findLast(([name, user]) => name === 'user' && user === 'default')?.slice(2);
 }

@@ -23,7 +23,7 @@ const ALLOWED: readonly DirectiveName[] = [
 ];
 
 /** Numbers, switches and choices that concern ports, the process or its log. The topology sets them itself. */
-const OWN_SETTINGS = [
+const TOPOLOGY_SETTINGS = [
   /(^|-)port$/,
   /^(tls|rdma|syslog|durable)-/,
   /^(loglevel|log-format|log-timestamp-format|daemonize|supervised|socket-mark-id|mptcp|repl-mptcp)$/,
@@ -37,7 +37,7 @@ export function isAllowed(name: DirectiveName): boolean {
   const isClosed =
     typeof defaultValue === 'number' || typeof defaultValue === 'boolean' || type.isChoice === true;
   // One file configures all servers, so a setting of one machine, such as its priority, does not apply.
-  return isClosed && scopeOf(name) !== 'machine' && !OWN_SETTINGS.some((pattern) => pattern.test(name));
+  return isClosed && scopeOf(name) !== 'machine' && !TOPOLOGY_SETTINGS.some((pattern) => pattern.test(name));
 }
 
 /** The settings of a monitored master that only Vedette's sentinels have. */

@@ -1,6 +1,6 @@
 /** Finds the lines of the user's files that keep a topology from starting, from failing over, or from accepting writes. */
 import { fieldsOf } from '../../../client/reply.js';
-import { asWord, toLowerAscii } from '../../../base/resp/ascii.js';
+import { quoteArg, toLowerAscii } from '../../../base/resp/ascii.js';
 import { listOf } from '../control/replica-lag.js';
 import { running } from '../control/roles.js';
 import { LabError } from '../errors.js';
@@ -21,7 +21,7 @@ export interface Denial {
   readonly object: string;
 }
 
-export interface Signs {
+export interface FailureEvidence {
   readonly symptom: Symptom;
   /** The error of the start, or the error replies to writes. */
   readonly message: string;
@@ -82,23 +82,23 @@ async function denialsOf(member: Member): Promise<Denial[]> {
 }
 
 /** Describes the lines that the evidence points to. The sentences quote no values, which may be secret. Pure. */
-export function blockingLines(sources: Sources, signs: Signs): string[] {
-  const { symptom, message, sentinels } = signs;
+export function blockingLines(sources: Sources, evidence: FailureEvidence): string[] {
+  const { symptom, message, sentinels } = evidence;
   const found = new Map<SourceLine, string>();
   const blame = (line: SourceLine | undefined, why: string): void => {
-    if (line !== undefined && !found.has(line)) found.set(line, `${line.place}: ${why}.`);
+    if (line !== undefined && !found.has(line)) found.set(line, `${line.location}: ${why}.`);
   };
   const setting = (name: string, isBlocking: (value: string) => boolean = () => true) => {
     const line = lastLine(sources.server, name) ?? lastLine(sources.server, name.replace('replica', 'slave'));
-    return line !== undefined && isBlocking(toLowerAscii(line.words[1] ?? '')) ? line : undefined;
+    return line !== undefined && isBlocking(toLowerAscii(line.args[1] ?? '')) ? line : undefined;
   };
-  for (const [line, why] of signs.denials.map((denial) => deniedBy(sources, denial, signs.denials)))
+  for (const [line, why] of evidence.denials.map((denial) => deniedBy(sources, denial, evidence.denials)))
     blame(line, why);
   for (const command of sentinels === null ? [] : SENTINEL_COMMANDS[symptom]) {
-    const isTold = sources.sentinel.some(
-      ({ words }) => words[1] === 'rename-command' && toLowerAscii(words[3] ?? '') === command,
+    const isReported = sources.sentinel.some(
+      ({ args }) => args[1] === 'rename-command' && toLowerAscii(args[3] ?? '') === command,
     );
-    const line = isTold ? undefined : lastLine(sources.server, 'rename-command', command);
+    const line = isReported ? undefined : lastLine(sources.server, 'rename-command', command);
     blame(line, `rename-command takes ${command.toUpperCase()} away from the sentinels`);
   }
   if (symptom === 'start') {
@@ -116,7 +116,7 @@ export function blockingLines(sources: Sources, signs: Signs): string[] {
     );
   } else if (symptom === 'failover') {
     const monitor = lastLine(sources.sentinel, 'sentinel', 'monitor');
-    if (Number(monitor?.words[5]) > sentinels!)
+    if (Number(monitor?.args[5]) > sentinels!)
       blame(monitor, `the ${sentinels} remaining sentinels cannot reach the quorum`);
   } else {
     if (/NOREPLICAS/.test(message)) {
@@ -144,24 +144,24 @@ function deniedBy(
           [lastLine(sentinel, 'sentinel', 'auth-user'), lastLine(sentinel, 'sentinel', 'auth-pass')],
         ]
       : [[lastLine(sentinel, 'sentinel', 'sentinel-user'), lastLine(sentinel, 'sentinel', 'sentinel-pass')]];
-  const used = logins.filter(([user]) => (user?.words.at(-1) ?? 'default') === username);
+  const used = logins.filter(([user]) => (user?.args.at(-1) ?? 'default') === username);
   const lines = role === 'server' ? server : sentinel;
-  const user = lines.findLast(({ words }) => words[0] === 'user' && words[1] === username);
+  const user = lines.findLast(({ args }) => args[0] === 'user' && args[1] === username);
   if (reason !== 'auth') {
     const permissions = all
       .filter((each) => each.username === username && each.reason !== 'auth')
       .map((each) => (each.reason === 'command' ? `+${each.object}` : `the ${each.reason} ${each.object}`));
     return [
       used.length === 0 ? undefined : user,
-      `the user ${asWord(username)} lacks ${[...new Set(permissions)].sort().join(', ')}`,
+      `the user ${quoteArg(username)} lacks ${[...new Set(permissions)].sort().join(', ')}`,
     ];
   }
-  const right = lastLine(lines, 'requirepass')?.words[1];
-  const isRight = (password: string): boolean => user?.words.includes(`>${password}`) ?? password === right;
+  const right = lastLine(lines, 'requirepass')?.args[1];
+  const isRight = (password: string): boolean => user?.args.includes(`>${password}`) ?? password === right;
   const wrong = used
     .map(([, password]) => password)
-    .find((line) => line !== undefined && !isRight(line.words.at(-1)!));
-  return [wrong, `the ${role}s refuse this password for the user ${asWord(username)}`];
+    .find((line) => line !== undefined && !isRight(line.args.at(-1)!));
+  return [wrong, `the ${role}s refuse this password for the user ${quoteArg(username)}`];
 }
 
 /** Finds the line at which a server refused to start, from the quotation in the server's error message. */
@@ -174,7 +174,5 @@ function refusedLine({ server, sentinel }: Sources, message: string): SourceLine
 }
 
 function lastLine(lines: readonly SourceLine[], ...first: readonly string[]): SourceLine | undefined {
-  return lines.findLast(({ words }) =>
-    first.every((word, index) => toLowerAscii(words[index] ?? '') === word),
-  );
+  return lines.findLast(({ args }) => first.every((word, index) => toLowerAscii(args[index] ?? '') === word));
 }

@@ -2,8 +2,8 @@
 import type { Directive } from '../../../base/config/directive.js';
 import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
 import { directiveNameOf } from '../../../base/config/server-config.js';
-import { asWord, splitWords, toLowerAscii } from '../../../base/resp/ascii.js';
-import { CONTROL_USER, type Words } from './access.js';
+import { quoteArg, splitArgs, toLowerAscii } from '../../../base/resp/ascii.js';
+import { CONTROL_USER, type LineArgs } from './access.js';
 import {
   ALLOWED_MASTER_SETTINGS,
   ALLOWED_SENTINEL_SETTINGS,
@@ -14,7 +14,7 @@ import { badLine, type SourceLine } from './source-lines.js';
 
 export interface FilteredFile {
   /** The lines that members get. Directives with an alias appear under their newer name. */
-  readonly kept: readonly Words[];
+  readonly kept: readonly LineArgs[];
   /** The names of the lines for which the topology has its own values. */
   readonly replaced: readonly string[];
   /** The names of the lines that have no counterpart. */
@@ -31,25 +31,25 @@ const NUMERIC_MASTER_SETTINGS = /(-milliseconds|-timeout|-syncs|-period)$/;
  * @throws LabError BAD_CONFIGURATION for an invalid value in a line that would be kept
  */
 export function filterLines(lines: readonly SourceLine[], masterName: string | null): FilteredFile {
-  let kept: Words[] = [];
+  let kept: LineArgs[] = [];
   const [replaced, leftOut] = [new Set<string>(), new Set<string>()];
   for (const line of lines) {
-    const [name, ...values] = line.words;
+    const [name, ...values] = line.args;
     const directive = directiveNameOf(name);
     if (directive !== null) {
       if (isAllowed(directive)) kept.push([directive, ...checkedValues(line, directive)]);
       else replaced.add(name);
     } else if (name === 'user' && values.length > 0) {
       // A server refuses a second line for a user.
-      kept = kept.filter((words) => words[0] !== name || words[1] !== values[0]);
+      kept = kept.filter((args) => args[0] !== name || args[1] !== values[0]);
       // Valkey writes this default rule into each ACL user, and Redis refuses it.
-      const words = line.words.filter(
-        (word, index) => index < 2 || word !== 'alldbs' || line.words.some(limitsDatabases),
+      const args = line.args.filter(
+        (word, index) => index < 2 || word !== 'alldbs' || line.args.some(limitsDatabases),
       );
-      if (values[0] !== CONTROL_USER) kept.push(words);
+      if (values[0] !== CONTROL_USER) kept.push(args);
     } else if (name === 'rename-command' && values.length === 2) {
-      if (isNeededCommand(values[0])) leftOut.add(`${name} ${asWord(values[0])}`);
-      else kept.push(line.words);
+      if (isNeededCommand(values[0])) leftOut.add(`${name} ${quoteArg(values[0])}`);
+      else kept.push(line.args);
     } else if (name === 'sentinel' && values.length > 0) {
       if (masterName === null)
         throw badLine(line, 'this is a line of a sentinel: give the file as --sentinel-config');
@@ -58,9 +58,9 @@ export function filterLines(lines: readonly SourceLine[], masterName: string | n
       else if (REPLACED_SENTINEL_LINES.test(setting)) replaced.add(`sentinel ${setting}`);
       // For the lines of another master, only the setting's name is reported.
       else if (!ALLOWED_MASTER_SETTINGS.includes(setting) || values[1] === masterName)
-        leftOut.add(`sentinel ${asWord(setting)}`);
+        leftOut.add(`sentinel ${quoteArg(setting)}`);
     } else {
-      leftOut.add(asWord(name));
+      leftOut.add(quoteArg(name));
     }
   }
   return { kept, replaced: [...replaced], leftOut: [...leftOut] };
@@ -71,7 +71,7 @@ function limitsDatabases(word: string): boolean {
 }
 
 function isKeptSentinelLine(line: SourceLine, setting: string, masterName: string): boolean {
-  const values = line.words.slice(2);
+  const values = line.args.slice(2);
   if (ALLOWED_SENTINEL_SETTINGS.includes(setting)) return values.length === 1;
   if (!ALLOWED_MASTER_SETTINGS.includes(setting) || values[0] !== masterName) return false;
   if (setting === 'rename-command') return values.length === 3 && !isNeededCommand(values[1]);
@@ -81,12 +81,12 @@ function isKeptSentinelLine(line: SourceLine, setting: string, masterName: strin
   return true;
 }
 
-function checkedValues(line: SourceLine, name: DirectiveName): Words {
+function checkedValues(line: SourceLine, name: DirectiveName): LineArgs {
   const { type, defaultValue } = DIRECTIVES[name] as Directive<unknown>;
-  const given = line.words.slice(1);
-  if (!type.severalWords && given.length !== 1) throw badLine(line, `${name} takes one value`);
-  const isOneQuotedText = type.severalWords && given.length === 1 && given[0] !== '';
-  const values = isOneQuotedText ? (splitWords(given[0]) ?? given) : given;
+  const given = line.args.slice(1);
+  if (!type.takesMultipleArgs && given.length !== 1) throw badLine(line, `${name} takes one value`);
+  const isOneQuotedText = type.takesMultipleArgs && given.length === 1 && given[0] !== '';
+  const values = isOneQuotedText ? (splitArgs(given[0]) ?? given) : given;
   const parsed = type.parse(values, {
     present: defaultValue,
     repeated: false,

@@ -4,7 +4,7 @@
  */
 import { DIRECTIVES } from '../../../base/config/directives/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { asWord, bytesFromText, toLowerAscii } from '../../../base/resp/ascii.js';
+import { quoteArg, bytesFromText, toLowerAscii } from '../../../base/resp/ascii.js';
 import { LabError } from '../errors.js';
 import {
   CONTROL_USER,
@@ -13,7 +13,7 @@ import {
   lastValue,
   needsLogin,
   type Access,
-  type Words,
+  type LineArgs,
 } from './access.js';
 import type { Sources } from './blocking-lines.js';
 import { filterLines, type FilteredFile } from './filtered-file.js';
@@ -36,8 +36,8 @@ export interface MonitoredMaster {
 
 export interface ImportedConfiguration {
   /** The lines for servers and for sentinels omit the timeouts below, because a flag may override those. */
-  readonly serverLines: readonly Words[];
-  readonly sentinelLines: readonly Words[];
+  readonly serverLines: readonly LineArgs[];
+  readonly sentinelLines: readonly LineArgs[];
   /** Null without a sentinel's file. */
   readonly master: MonitoredMaster | null;
   /** Null unless the server's file is that of a cluster node. */
@@ -106,7 +106,7 @@ export function importConfiguration(
     },
     sources: {
       server: serverFile.lines,
-      sentinel: sentinelFile.lines.filter((line) => !isMonitor(line) || line.words[2] === monitor?.name),
+      sentinel: sentinelFile.lines.filter((line) => !isMonitor(line) || line.args[2] === monitor?.name),
     },
     paths: [...serverFile.paths, ...sentinelFile.paths],
     digest: hash.sha256Hex(JSON.stringify([server.kept, sentinel.kept, master])),
@@ -131,39 +131,40 @@ export function importConfiguration(
 }
 
 /** Formats lines for a member's configuration. Each argument is quoted again, so that none can inject a line. */
-export function textOfLines(lines: readonly Words[]): string[] {
-  return lines.map((words) => words.map(asWord).join(' '));
+export function textOfLines(lines: readonly LineArgs[]): string[] {
+  return lines.map((args) => args.map(quoteArg).join(' '));
 }
 
 /** A note on a line that the members do not get, and that would keep them from replicating or failing over. */
-function overruledBlocker({ words: [name, value = ''], place }: SourceLine): string[] {
+function overruledBlocker({ args: [name, value = ''], location }: SourceLine): string[] {
   if (name === 'rename-command' && /^(psync|replconf)$/i.test(value))
     return [
-      `${place} renames ${value.toUpperCase()}, so a server with this file could have no replicas. Here it does.`,
+      `${location} renames ${value.toUpperCase()}, so a server with this file could have no replicas. Here it does.`,
     ];
   if (/^(replica|slave)-priority$/.test(name) && value === '0')
     return [
-      `${place} has ${name} 0, so sentinels would never promote a server with this file. Here they do.`,
+      `${location} has ${name} 0, so sentinels would never promote a server with this file. Here they do.`,
     ];
   return [];
 }
 
-function isMonitor({ words }: SourceLine): boolean {
-  return words[0] === 'sentinel' && toLowerAscii(words[1] ?? '') === 'monitor';
+function isMonitor({ args }: SourceLine): boolean {
+  return args[0] === 'sentinel' && toLowerAscii(args[1] ?? '') === 'monitor';
 }
 
 function monitorIn({ lines }: SourceFile, path: string, wanted: string | undefined) {
   const monitors = lines.filter(isMonitor);
-  const line = monitors.find(({ words }) => wanted === undefined || words[2] === bytesFromText(wanted));
+  const line = monitors.find(({ args }) => wanted === undefined || args[2] === bytesFromText(wanted));
   if (line === undefined) {
     const missing = `sentinel monitor${wanted === undefined ? '' : ` ${wanted}`}`;
     throw new LabError('BAD_CONFIGURATION', `${path} has no line '${missing}'`);
   }
-  const [, , name, , , quorum] = line.words;
-  if (line.words.length !== 6 || !/^[1-9][0-9]{0,2}$/.test(quorum))
+  const [, , name, , , quorum] = line.args;
+  if (line.args.length !== 6 || !/^[1-9][0-9]{0,2}$/.test(quorum))
     throw badLine(line, 'sentinel monitor takes a name, a host, a port and a quorum');
-  if (asWord(name) !== name) throw badLine(line, "the master's name must be ASCII without blanks and quotes");
-  const others = [...new Set(monitors.map(({ words }) => asWord(words[2] ?? '')))].filter(
+  if (quoteArg(name) !== name)
+    throw badLine(line, "the master's name must be ASCII without blanks and quotes");
+  const others = [...new Set(monitors.map(({ args }) => quoteArg(args[2] ?? '')))].filter(
     (each) => each !== name,
   );
   const notes =
@@ -173,22 +174,22 @@ function monitorIn({ lines }: SourceFile, path: string, wanted: string | undefin
   return { name, quorum: Number(quorum), notes };
 }
 
-function renamesConfig(lines: readonly Words[]): boolean {
+function renamesConfig(lines: readonly LineArgs[]): boolean {
   return lines.some(
-    (words) => words.includes('rename-command') && toLowerAscii(words.at(-2) ?? '') === 'config',
+    (args) => args.includes('rename-command') && toLowerAscii(args.at(-2) ?? '') === 'config',
   );
 }
 
 function nodeTimeoutIn({ lines }: SourceFile, { kept }: FilteredFile): number | null {
   const given = lastValue(kept, NODE_TIMEOUT);
   if (given !== undefined) return Number(given);
-  const all = lines.map(({ words }) => words);
+  const all = lines.map(({ args }) => args);
   const isNode = toLowerAscii(lastValue(all, 'cluster-enabled') ?? '') === 'yes';
   return isNode ? DIRECTIVES[NODE_TIMEOUT].defaultValue : null;
 }
 
 /** Without a server's file, the servers accept the login that the sentinels use. */
-function loginOfSentinels(lines: readonly Words[]): Words[] {
+function loginOfSentinels(lines: readonly LineArgs[]): LineArgs[] {
   const [user, password] = [
     lastValue(lines, 'sentinel', 'auth-user'),
     lastValue(lines, 'sentinel', 'auth-pass'),
@@ -200,8 +201,8 @@ function loginOfSentinels(lines: readonly Words[]): Words[] {
 
 /** Adds the ACL user that controls the topology. Members also use it for their links if the files have no login for those. */
 function missingLogins(
-  server: readonly Words[],
-  sentinel: readonly Words[],
+  server: readonly LineArgs[],
+  sentinel: readonly LineArgs[],
   masterName: string,
   password: string,
 ) {
@@ -209,11 +210,11 @@ function missingLogins(
   const lacksMasterauth = needsLogin(server) && lacks(lastValue(server, 'masterauth'));
   const lacksAuthPass = needsLogin(server) && lacks(lastValue(sentinel, 'sentinel', 'auth-pass'));
   const lacksSentinelPass = needsLogin(sentinel) && lacks(lastValue(sentinel, 'sentinel', 'sentinel-pass'));
-  const login = (isMissing: boolean, userWords: Words, passwordWords: Words): Words[] =>
+  const login = (isMissing: boolean, userArgs: LineArgs, passwordArgs: LineArgs): LineArgs[] =>
     isMissing
       ? [
-          [...userWords, CONTROL_USER],
-          [...passwordWords, password],
+          [...userArgs, CONTROL_USER],
+          [...passwordArgs, password],
         ]
       : [];
   return {

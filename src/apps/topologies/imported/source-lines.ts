@@ -5,14 +5,14 @@ import { hasGlobCharacters, matchingPaths } from '../../../base/config/include-p
 import type { Disk } from '../../../base/platform/platform.js';
 import { textOfReplacedFile } from '../../../base/platform/in-place-replacement.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
-import { splitWords, textFromBytes, toLowerAscii } from '../../../base/resp/ascii.js';
+import { splitArgs, textFromBytes, toLowerAscii } from '../../../base/resp/ascii.js';
 import { LabError } from '../errors.js';
 
 export interface SourceLine {
   /** The arguments of the line, as bytes. The first one is in lower case. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** `redis.conf, line 12` */
-  readonly place: string;
+  readonly location: string;
 }
 
 export interface SourceFile {
@@ -34,7 +34,7 @@ export function readSourceFile(disk: Disk, path: string): SourceFile {
   const read = (file: string, openFiles: readonly string[], isAclFile: boolean): void => {
     paths.push(file);
     for (const line of linesIn(disk, file, isAclFile)) {
-      const [name, value = ''] = line.words;
+      const [name, value = ''] = line.args;
       if (isAclFile && name !== 'user') throw badLine(line, 'a line of an ACL file must begin with user');
       if (name !== 'include') lines.push(line);
       if ((name !== 'include' && name !== 'aclfile') || value === '') continue;
@@ -51,8 +51,8 @@ export function readSourceFile(disk: Disk, path: string): SourceFile {
   return { lines, paths, missing };
 }
 
-export function badLine({ place }: SourceLine, reason: string): LabError {
-  return new LabError('BAD_CONFIGURATION', `${place}: ${reason}`);
+export function badLine({ location }: SourceLine, reason: string): LabError {
+  return new LabError('BAD_CONFIGURATION', `${location}: ${reason}`);
 }
 
 /**
@@ -87,10 +87,10 @@ function linesIn(disk: Disk, path: string, isAclFile: boolean): SourceLine[] {
     .flatMap((raw, index) => {
       const text = raw.replace(/^[ \t]+|[ \t]+$/g, '');
       if (text === '' || text.startsWith('#')) return [];
-      const place = `${path}, line ${index + 1}`;
-      const words = isAclFile ? text.split(/[ \t]+/) : splitWords(text);
-      if (words === null) throw badLine({ words: [], place }, 'the quotes are unbalanced');
-      return words.length === 0 ? [] : [{ words: [toLowerAscii(words[0]), ...words.slice(1)], place }];
+      const location = `${path}, line ${index + 1}`;
+      const args = isAclFile ? text.split(/[ \t]+/) : splitArgs(text);
+      if (args === null) throw badLine({ args: [], location }, 'the quotes are unbalanced');
+      return args.length === 0 ? [] : [{ args: [toLowerAscii(args[0]), ...args.slice(1)], location }];
     });
 }
 

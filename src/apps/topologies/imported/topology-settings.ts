@@ -8,13 +8,13 @@ const USUAL_SENTINELS = 3;
 /** @param extraDirectives lines for the servers, which override those of the file */
 export function importedServerSettings(
   imported: ImportedConfiguration | null,
-  ownDirectives: readonly string[],
+  extraDirectives: readonly string[],
 ): Pick<ClusterTopologySettings, 'access' | 'sources' | 'serverDirectives'> {
-  if (imported === null) return { serverDirectives: ownDirectives };
+  if (imported === null) return { serverDirectives: extraDirectives };
   return {
     access: imported.access,
     sources: imported.sources,
-    serverDirectives: [...textOfLines(imported.serverLines), ...ownDirectives],
+    serverDirectives: [...textOfLines(imported.serverLines), ...extraDirectives],
   };
 }
 

@@ -26,7 +26,7 @@ export class HeldPorts {
   /** Resolves with the ports that other programs use. */
   async hold(ports: readonly number[]): Promise<number[]> {
     if (!this.platform.processes.operatingSystem.startsWith('Linux')) return [];
-    const target = await this.listenBeside(ports);
+    const target = await this.listenOnOtherPort(ports);
     const held = await Promise.all(ports.map((port) => this.connectFrom(port, target)));
     return ports.filter((_, index) => !held[index]);
   }
@@ -39,7 +39,7 @@ export class HeldPorts {
   }
 
   /** Listens on a free port that is none of these. The kernel chooses the port, so it may take several attempts. */
-  private async listenBeside(ports: readonly number[]): Promise<number> {
+  private async listenOnOtherPort(ports: readonly number[]): Promise<number> {
     const refused: Listener[] = [];
     for (;;) {
       const listener = await this.listen();

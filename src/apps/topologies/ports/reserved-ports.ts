@@ -9,7 +9,7 @@
  */
 import { pushAll } from '../../../base/platform/arrays.js';
 import type { Listener, Platform } from '../../../base/platform/platform.js';
-import { outgoingPorts } from './outgoing-ports.js';
+import { ephemeralPorts } from './ephemeral-ports.js';
 import { isPortFree, type PortPlatform } from './ports.js';
 
 const HOST = '127.0.0.1';
@@ -33,14 +33,14 @@ export class ReservedPorts {
    * Finds `count` free ports and reserves them until {@link release}.
    * @param companionDistance the port at this distance above each must be free, too; 0 for none
    */
-  async take(count: number, companionDistance = 0): Promise<number[]> {
-    const taken: number[] = [];
-    while (taken.length < count) {
+  async reserve(count: number, companionDistance = 0): Promise<number[]> {
+    const reserved: number[] = [];
+    while (reserved.length < count) {
       const port = this.left.shift();
       if (port === undefined) pushAll(this.left, await this.lockBlock(companionDistance));
-      else if (await this.isUsable(port, companionDistance)) taken.push(port);
+      else if (await this.isUsable(port, companionDistance)) reserved.push(port);
     }
-    return taken;
+    return reserved;
   }
 
   /**
@@ -48,7 +48,7 @@ export class ReservedPorts {
    * @param nearDistances the ranges at these distances are reserved too. They lie in other blocks, so each distance is a multiple of the
    * block size.
    */
-  async takeRow(
+  async reserveRange(
     count: number,
     companionDistance = 0,
     nearDistances: readonly number[] = [],
@@ -94,7 +94,7 @@ export class ReservedPorts {
     const endPort = Math.min(END_PORT, END_COMPANION_PORT - companionDistance);
     const count = Math.floor((endPort - FIRST_PORT) / BLOCK_SIZE);
     const all = Array.from({ length: count }, (_, index) => FIRST_PORT + index * BLOCK_SIZE);
-    const range = outgoingPorts(this.platform.disk);
+    const range = ephemeralPorts(this.platform.disk);
     const overlaps = (first: number): boolean => first <= range.last && first + BLOCK_SIZE > range.first;
     const outside = all.filter((first) => !overlaps(first) && !overlaps(first + companionDistance));
     return outside.length > 0 ? outside : all;

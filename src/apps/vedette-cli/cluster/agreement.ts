@@ -75,8 +75,8 @@ export function waitUntilAllSee(
   isSeen: (views: readonly NodeView[]) => boolean,
 ): Promise<boolean> {
   return waitFor(session, SETTLE_LIMIT_MS, async () => {
-    const answers = await Promise.all(nodes.map((node) => node.views()));
-    return answers.every(isSeen);
+    const replies = await Promise.all(nodes.map((node) => node.views()));
+    return replies.every(isSeen);
   });
 }
 

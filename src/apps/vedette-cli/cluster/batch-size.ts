@@ -4,8 +4,8 @@
  */
 
 /** The initial and smallest number, as in redis-cli. */
-const LEAST_KEYS = 10;
-const MOST_KEYS = 200;
+const MIN_KEYS = 10;
+const MAX_KEYS = 200;
 /** A batch that took less time may grow. */
 const GROW_BELOW_MS = 5;
 /**
@@ -16,11 +16,11 @@ const SHRINK_ABOVE_MS = 15;
 
 export class BatchSize {
   private current: number;
-  private lastAnswerMs = -Infinity;
+  private lastReplyAtMs = -Infinity;
 
   /** @param fixed a fixed number of keys; null to adapt the number */
   constructor(private readonly fixed: number | null) {
-    this.current = fixed ?? LEAST_KEYS;
+    this.current = fixed ?? MIN_KEYS;
   }
 
   get keys(): number {
@@ -31,12 +31,12 @@ export class BatchSize {
    * Adapts the batch size to a batch that was sent and replied to at these times. The source may have been busy with earlier batches until
    * the previous reply.
    */
-  adapt(keys: number, sentMs: number, answeredMs: number): void {
-    const tookMs = answeredMs - Math.max(sentMs, this.lastAnswerMs);
-    this.lastAnswerMs = answeredMs;
+  adapt(keys: number, sentMs: number, repliedAtMs: number): void {
+    const tookMs = repliedAtMs - Math.max(sentMs, this.lastReplyAtMs);
+    this.lastReplyAtMs = repliedAtMs;
     // A batch that was not full does not show how long a larger one takes.
     if (this.fixed !== null || keys < this.current) return;
-    if (tookMs < GROW_BELOW_MS) this.current = Math.min(MOST_KEYS, this.current * 2);
-    else if (tookMs > SHRINK_ABOVE_MS) this.current = Math.max(LEAST_KEYS, Math.floor(this.current / 2));
+    if (tookMs < GROW_BELOW_MS) this.current = Math.min(MAX_KEYS, this.current * 2);
+    else if (tookMs > SHRINK_ABOVE_MS) this.current = Math.max(MIN_KEYS, Math.floor(this.current / 2));
   }
 }

@@ -10,7 +10,7 @@ import type { ClusterSession } from './session.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 
 /** The number of pending requests about slots to one node. */
-const QUESTIONS_IN_FLIGHT = 512;
+const MAX_REQUESTS_IN_FLIGHT = 512;
 
 /** Each repair resolves to whether it succeeded. */
 export interface Repairs {
@@ -21,7 +21,7 @@ export interface Repairs {
 
 export interface CheckOutcome {
   /** True if there are no problems left after the repairs. */
-  readonly isSound: boolean;
+  readonly isHealthy: boolean;
   /** The problems that the check found, before repairs. */
   readonly problems: readonly string[];
 }
@@ -47,7 +47,7 @@ export async function checkCluster(
   if (!isQuiet) for (const node of cluster.nodes) report.line(node.describe());
 
   const agree = await nodesAgree(cluster.nodes);
-  let isSound = agree;
+  let isHealthy = agree;
   if (agree) report.ok('[OK] All nodes agree about slots configuration.');
   else problem("[ERR] Nodes don't agree about configuration!");
 
@@ -55,10 +55,10 @@ export async function checkCluster(
   const openSlots = findOpenSlots(cluster, problem);
   if (openSlots.length > 0) {
     report.error(`[WARNING] The following slots are open: ${openSlots}.`);
-    isSound = repairs !== undefined;
+    isHealthy = repairs !== undefined;
     for (const slot of repairs === undefined ? [] : openSlots) {
-      isSound = await repairs!.openSlot(slot);
-      if (!isSound) break;
+      isHealthy = await repairs!.openSlot(slot);
+      if (!isHealthy) break;
     }
   }
 
@@ -68,7 +68,7 @@ export async function checkCluster(
     report.ok(`[OK] All ${SLOT_COUNT} slots covered.`);
   } else {
     problem(`[ERR] Not all ${SLOT_COUNT} slots are covered by nodes.\n`);
-    isSound = repairs !== undefined && (await repairs.uncoveredSlots(uncovered));
+    isHealthy = repairs !== undefined && (await repairs.uncoveredSlots(uncovered));
   }
 
   if (options.searchMultipleOwners) {
@@ -78,8 +78,8 @@ export async function checkCluster(
     for (const [slot, owners] of owned) {
       report.error(`[WARNING] Slot ${slot} has ${owners.length} owners:`);
       for (const owner of owners) report.error(`    ${owner.address}`);
-      isSound = repairs !== undefined && (await repairs.multipleOwners(slot, owners));
-      if (isSound) left--;
+      isHealthy = repairs !== undefined && (await repairs.multipleOwners(slot, owners));
+      if (isHealthy) left--;
       else if (repairs !== undefined) {
         report.error(`Failed to fix multiple owners for slot ${slot}`);
         break;
@@ -87,7 +87,7 @@ export async function checkCluster(
     }
     if (left === 0) report.ok('[OK] No multiple owners found.');
   }
-  return { isSound, problems };
+  return { isHealthy, problems };
 }
 
 function findOpenSlots(cluster: Cluster, problem: (text: string) => void): number[] {
@@ -128,13 +128,13 @@ async function findMultipleOwners(cluster: Cluster): Promise<Map<number, Cluster
 export async function countKeys(
   node: ClusterNode,
   slots: readonly number[],
-  batchSize = QUESTIONS_IN_FLIGHT,
+  batchSize = MAX_REQUESTS_IN_FLIGHT,
 ): Promise<Map<number, number>> {
   const counts = new Map<number, number>();
   for (let start = 0; start < slots.length; start += batchSize) {
     const some = slots.slice(start, start + batchSize);
-    const answers = await Promise.all(some.map((slot) => node.keyCountInSlot(slot)));
-    for (const [index, slot] of some.entries()) counts.set(slot, answers[index]!);
+    const replies = await Promise.all(some.map((slot) => node.keyCountInSlot(slot)));
+    for (const [index, slot] of some.entries()) counts.set(slot, replies[index]!);
   }
   return counts;
 }

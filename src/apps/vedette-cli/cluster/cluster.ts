@@ -20,8 +20,8 @@ export class Cluster {
   static async load(session: ClusterSession, address: NodeAddress): Promise<Cluster> {
     const first = await connectNode(session, address);
     await requireClusterMode(first);
-    const friends = await first.load();
-    const found = await Promise.all(friends.map((friend) => connectListed(session, friend)));
+    const peers = await first.load();
+    const found = await Promise.all(peers.map((peer) => connectListed(session, peer)));
     const nodes = [first];
     const missing: NodeView[] = [];
     for (const [index, node] of found.entries()) {
@@ -31,7 +31,7 @@ export class Cluster {
       }
       for (const line of node.standardError) session.report.standardError(line);
       for (const line of node.output) session.report.error(line);
-      missing.push(friends[index]!);
+      missing.push(peers[index]!);
     }
     const cluster = new Cluster(nodes, missing.filter((view) => mayHaveKeys(view, nodes)).length);
     cluster.countReplicas(session);

@@ -28,7 +28,7 @@ export interface ClusterOptions {
   copies: boolean;
   fromUsername: string | null;
   fromPassword: string | null;
-  asksFromPassword: boolean;
+  promptsForFromPassword: boolean;
   searchMultipleOwners: boolean;
   fixesWithUnreachableMasters: boolean;
   onlyMasters: boolean;
@@ -47,7 +47,7 @@ const FLAGS: Readonly<Record<string, Flag>> = {
   '--cluster-simulate': (options) => (options.simulates = true),
   '--cluster-replace': (options) => (options.replaces = true),
   '--cluster-copy': (options) => (options.copies = true),
-  '--cluster-from-askpass': (options) => (options.asksFromPassword = true),
+  '--cluster-from-askpass': (options) => (options.promptsForFromPassword = true),
   '--cluster-search-multiple-owners': (options) => (options.searchMultipleOwners = true),
   '--cluster-fix-with-unreachable-masters': (options) => (options.fixesWithUnreachableMasters = true),
   '--cluster-only-masters': (options) => (options.onlyMasters = true),
@@ -71,7 +71,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
 export class ClusterCommandLine {
   /** Null when the cluster manager is not used. */
   subcommand: string | null = null;
-  words: string[] = [];
+  subcommandArgs: string[] = [];
   readonly options: ClusterOptions = {
     replicas: 0,
     masterId: null,
@@ -90,7 +90,7 @@ export class ClusterCommandLine {
     copies: false,
     fromUsername: null,
     fromPassword: null,
-    asksFromPassword: false,
+    promptsForFromPassword: false,
     searchMultipleOwners: false,
     fixesWithUnreachableMasters: false,
     onlyMasters: false,
@@ -104,7 +104,7 @@ export class ClusterCommandLine {
    */
   parseOption(args: readonly string[], index: number): number {
     const name = args[index]!;
-    if (!name.startsWith('-')) return this.subcommand === null ? 0 : this.parseWords(args, index);
+    if (!name.startsWith('-')) return this.subcommand === null ? 0 : this.parseSubcommandArgs(args, index);
     if (!name.startsWith(PREFIX)) return 0;
     const next = args[index + 1];
     if (Object.hasOwn(FLAGS, name)) {
@@ -119,14 +119,14 @@ export class ClusterCommandLine {
     if (name === '--cluster-weight') return this.parseWeights(args, index);
     if (name !== PREFIX || this.subcommand !== null) return 0;
     this.subcommand = next;
-    const words = wordsFrom(args, index + 2);
-    this.words = words;
-    return 2 + words.length;
+    const subcommandArgs = argsFrom(args, index + 2);
+    this.subcommandArgs = subcommandArgs;
+    return 2 + subcommandArgs.length;
   }
 
   /** Replaces each node's URI with `host:port`. @param use receives the URI, to apply its other parts */
   replaceUris(use: (uri: string) => void): void {
-    this.words = this.words.map((word, index) => {
+    this.subcommandArgs = this.subcommandArgs.map((word, index) => {
       // The remaining arguments of `call` are a command, not URIs.
       if (!isRedisUri(word) || (this.subcommand === 'call' && index > 0)) return word;
       use(word);
@@ -146,20 +146,20 @@ export class ClusterCommandLine {
   }
 
   /** The subcommand's arguments may follow its options. They must be contiguous, because a second run of arguments would be ignored. */
-  private parseWords(args: readonly string[], index: number): number {
-    if (this.words.length > 0) {
+  private parseSubcommandArgs(args: readonly string[], index: number): number {
+    if (this.subcommandArgs.length > 0) {
       throw new CliError(
         `Unexpected '${args[index]}': the words of --cluster ${this.subcommand} must be in one place`,
       );
     }
-    this.words = wordsFrom(args, index);
-    return this.words.length;
+    this.subcommandArgs = argsFrom(args, index);
+    return this.subcommandArgs.length;
   }
 
   private parseWeights(args: readonly string[], index: number): number {
-    const words = wordsFrom(args, index + 1);
-    const end = words.findIndex((word) => !word.includes('='));
-    const weights = end < 0 ? words : words.slice(0, end);
+    const subcommandArgs = argsFrom(args, index + 1);
+    const end = subcommandArgs.findIndex((word) => !word.includes('='));
+    const weights = end < 0 ? subcommandArgs : subcommandArgs.slice(0, end);
     pushAll(this.options.weights, weights);
     return 1 + weights.length;
   }
@@ -171,7 +171,7 @@ function addressIn(uri: string): string {
 }
 
 /** The arguments up to the next option. */
-function wordsFrom(args: readonly string[], start: number): string[] {
+function argsFrom(args: readonly string[], start: number): string[] {
   const end = args.findIndex((word, index) => index >= start && word.startsWith('-'));
   return args.slice(start, end < 0 ? args.length : end);
 }

@@ -36,7 +36,7 @@ export type MovingNode = Pick<
   | 'address'
   | 'slots'
   | 'servesDuringMigrate'
-  | 'ask'
+  | 'request'
   | 'views'
   | 'keysInSlot'
   | 'setSlot'
@@ -49,13 +49,13 @@ export interface SlotMove {
 }
 
 /** Large enough for most slots in one request, and small enough not to block the node for long. */
-const KEYS_PER_QUESTION = 1000;
+const KEYS_PER_REQUEST = 1000;
 /** The batch size if MIGRATE blocks no clients: enough for most slots, and small enough to show progress. */
 const KEYS_IN_BACKGROUND = 500;
 
 /** Returns the keys to move. The request follows SETSLOT MIGRATING, after which the source accepts no new keys. */
 export function keysToMove({ source, slot }: SlotMove): Promise<string[]> {
-  return source.keysInSlot(slot, KEYS_PER_QUESTION);
+  return source.keysInSlot(slot, KEYS_PER_REQUEST);
 }
 
 export class KeyTransfer {
@@ -122,7 +122,7 @@ export class KeyTransfer {
 
   private migrate({ source, target }: SlotMove, keys: readonly string[], replaces: boolean): Promise<Reply> {
     const { timeoutMs, credentials } = this.settings;
-    return source.ask(
+    return source.request(
       ['MIGRATE', target.host, String(target.port), '', '0', String(timeoutMs)],
       replaces ? ['REPLACE'] : [],
       migrateCredentials(credentials),

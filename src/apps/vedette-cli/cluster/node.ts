@@ -17,7 +17,7 @@ import { SlotSet } from '../../../cluster/view/slots.js';
 import { ClusterManagerError, NodeReplyError, NodeUnreachableError } from './errors.js';
 
 /** The arguments of a command. A list stands for its elements. */
-export type Words = readonly (string | readonly string[])[];
+export type CommandArgs = readonly (string | readonly string[])[];
 
 export class ClusterNode {
   id = '';
@@ -33,7 +33,7 @@ export class ClusterNode {
   servesDuringMigrate = false;
   busPort: number;
   /** Additional connections to the same node. See {@link migrateConnections}. */
-  private readonly furtherConnections: ClusterNode[] = [];
+  private readonly extraConnections: ClusterNode[] = [];
 
   private constructor(
     readonly host: string,
@@ -87,26 +87,26 @@ export class ClusterNode {
   async migrateConnections(count: number): Promise<readonly ClusterNode[]> {
     this.servesDuringMigrate = (await this.info('vedette_version')) !== undefined;
     if (!this.servesDuringMigrate) return Array.from({ length: count }, () => this);
-    while (this.furtherConnections.length < count - 1) {
-      const further = await this.connectAgain();
-      further.servesDuringMigrate = true;
-      further.id = this.id;
-      further.slots = this.slots;
-      this.furtherConnections.push(further);
+    while (this.extraConnections.length < count - 1) {
+      const extra = await this.connectAgain();
+      extra.servesDuringMigrate = true;
+      extra.id = this.id;
+      extra.slots = this.slots;
+      this.extraConnections.push(extra);
     }
-    return [this, ...this.furtherConnections.slice(0, count - 1)];
+    return [this, ...this.extraConnections.slice(0, count - 1)];
   }
 
   /**
    * Sends a command without waiting for earlier replies. Resolves to its reply.
    * @throws NodeReplyError when the reply is an error; NodeUnreachableError when the connection is lost
    */
-  async call(...args: Words): Promise<Reply> {
-    return this.required(await this.ask(...args));
+  async call(...args: CommandArgs): Promise<Reply> {
+    return this.required(await this.request(...args));
   }
 
   /** Like {@link call}, but also resolves to error replies. */
-  ask(...args: Words): Promise<Reply> {
+  request(...args: CommandArgs): Promise<Reply> {
     return this.send(args.flat());
   }
 
@@ -136,16 +136,16 @@ export class ClusterNode {
   /** Loads the node's own state. @returns its view of the other nodes */
   async load(): Promise<NodeView[]> {
     const views = await this.views();
-    const own = views.find(({ flags }) => flags.has('myself')) ?? invalidReply();
-    this.id = own.id;
-    this.busPort = own.busPort;
-    this.flags = own.flags;
-    this.masterId = own.masterId;
-    this.configEpoch = own.configEpoch;
-    this.slots = SlotSet.ofRanges(rangesOf(own));
-    this.migrating = own.migrating;
-    this.importing = own.importing;
-    return views.filter((view) => view !== own);
+    const self = views.find(({ flags }) => flags.has('myself')) ?? invalidReply();
+    this.id = self.id;
+    this.busPort = self.busPort;
+    this.flags = self.flags;
+    this.masterId = self.masterId;
+    this.configEpoch = self.configEpoch;
+    this.slots = SlotSet.ofRanges(rangesOf(self));
+    this.migrating = self.migrating;
+    this.importing = self.importing;
+    return views.filter((view) => view !== self);
   }
 
   /** A field of INFO; undefined when it is missing. */
@@ -196,7 +196,7 @@ export class ClusterNode {
   }
 
   close(): void {
-    for (const further of this.furtherConnections) further.close();
+    for (const extra of this.extraConnections) extra.close();
     this.connection.close();
   }
 }

@@ -1,11 +1,11 @@
 /** Runs `vedette-cli --cluster`, from the subcommand to the exit status. */
 import type { Credentials } from '../../../client/credentials.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { takesEscapeCodes, type Terminal } from '../../../base/platform/terminal.js';
+import { supportsEscapeCodes, type Terminal } from '../../../base/platform/terminal.js';
 import type { ClusterCommandLine } from './command-line.js';
 import { ClusterManagerError } from './errors.js';
 import type { ClusterNode } from './node.js';
-import { Questions } from './questions.js';
+import { Prompter } from './prompter.js';
 import { Report } from './report.js';
 import type { ClusterSession } from './session.js';
 import { MoveFailed } from './slot-mover.js';
@@ -54,7 +54,7 @@ const SUBCOMMANDS: readonly Subcommand[] = [
 export async function runClusterManager(
   platform: Platform,
   terminal: Terminal,
-  { subcommand: name, words, options }: ClusterCommandLine,
+  { subcommand: name, subcommandArgs, options }: ClusterCommandLine,
   credentials: Credentials,
   timeoutMs: number | null,
 ): Promise<number> {
@@ -64,44 +64,44 @@ export async function runClusterManager(
     return 1;
   }
   const { arity } = subcommand;
-  if (arity > 0 ? words.length !== arity : words.length < -arity) {
+  if (arity > 0 ? subcommandArgs.length !== arity : subcommandArgs.length < -arity) {
     terminal.writeError('[ERR] Wrong number of arguments for specified --cluster sub command\n');
     return 1;
   }
   const { environment } = platform.processes;
-  const hasColor = takesEscapeCodes(terminal, environment) && (environment.TERM ?? '').includes('xterm');
+  const hasColor = supportsEscapeCodes(terminal, environment) && (environment.TERM ?? '').includes('xterm');
   const report = new Report(terminal, hasColor);
-  const questions = new Questions(terminal, options.alwaysYes);
+  const prompter = new Prompter(terminal, options.alwaysYes);
   const connected: ClusterNode[] = [];
   const session: ClusterSession = {
     platform,
     terminal,
     report,
-    questions,
+    prompter,
     options,
     credentials,
     timeoutMs,
     connected,
   };
   try {
-    return (await subcommand.run(session, words)) ? 0 : 1;
+    return (await subcommand.run(session, subcommandArgs)) ? 0 : 1;
   } catch (error) {
     if (!(error instanceof ClusterManagerError)) throw error;
-    printFailure(report, error, words);
+    printFailure(report, error, subcommandArgs);
     return 1;
   } finally {
-    questions.close();
+    prompter.close();
     for (const node of connected) node.close();
   }
 }
 
-function printFailure(report: Report, error: ClusterManagerError, words: readonly string[]): void {
+function printFailure(report: Report, error: ClusterManagerError, args: readonly string[]): void {
   if (error.message !== '') {
     if (error.stream === 'errors') report.standardError(error.message);
     else report.error(error.message);
   }
   if (error instanceof MoveFailed && error.openSlots.length > 0) {
     report.error(`*** Stopped. The following slots are left open, with no key lost: ${error.openSlots}.`);
-    report.error(`*** Repair them with: vedette-cli --cluster fix ${words.join(' ')}`);
+    report.error(`*** Repair them with: vedette-cli --cluster fix ${args.join(' ')}`);
   }
 }

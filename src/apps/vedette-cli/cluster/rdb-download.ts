@@ -3,7 +3,7 @@ import { formatAddress } from '../../../client/address.js';
 import type { Credentials } from '../../../client/credentials.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
-import type { PayloadFrame } from '../../../base/resp/payload-framing.js';
+import type { PayloadFrame } from '../../../base/resp/snapshot-framing.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { WireConnection, ConnectionLost } from '../../../client/wire/wire-connection.js';
 import { SnapshotFile } from '../snapshot-file.js';

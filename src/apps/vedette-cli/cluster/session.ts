@@ -5,14 +5,14 @@ import type { Terminal } from '../../../base/platform/terminal.js';
 import type { ClusterOptions } from './command-line.js';
 import { ClusterNode } from './node.js';
 import type { NodeAddress } from '../../../client/cluster-nodes.js';
-import type { Questions } from './questions.js';
+import type { Prompter } from './prompter.js';
 import type { Report } from './report.js';
 
 export interface ClusterSession {
   readonly platform: Pick<Platform, 'network' | 'timers' | 'clock' | 'disk' | 'random' | 'processes'>;
   readonly terminal: Terminal;
   readonly report: Report;
-  readonly questions: Questions;
+  readonly prompter: Prompter;
   readonly options: ClusterOptions;
   /** Valid for every node of the cluster. */
   readonly credentials: Credentials;

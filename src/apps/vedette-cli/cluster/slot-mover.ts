@@ -23,18 +23,18 @@ import type { MoveProgress } from './move-progress.js';
 import type { Report } from './report.js';
 
 /** A source that has given away its last slot may already be a replica of the target. */
-const NO_MASTER_ANY_MORE = 'ERR Please use SETSLOT only with masters.';
+const NOT_A_MASTER_ERROR = 'ERR Please use SETSLOT only with masters.';
 
 /**
  * Concurrent MIGRATEs of one source: one sends while another is stored at the target. More would only delay clients
  * that write to the moving keys.
  */
-const MIGRATES_AT_ONCE = 3;
+const MAX_CONCURRENT_MIGRATES = 3;
 /**
  * The number of slots in progress for a source that serves clients during a MIGRATE. Assigning an owner waits for the
  * disk, and many slots can share that wait.
  */
-const SLOTS_AT_ONCE = 16;
+const MAX_CONCURRENT_SLOTS = 16;
 
 /** Some slots could not be moved. */
 export class MoveFailed extends ClusterManagerError {
@@ -75,8 +75,8 @@ export class SlotMover {
     const workers = await Promise.all(
       [...bySource].map(async ([source, same]) => {
         const queue = same.values();
-        const pool = new ConnectionPool(await source.migrateConnections(MIGRATES_AT_ONCE));
-        const count = source.servesDuringMigrate ? SLOTS_AT_ONCE : MIGRATES_AT_ONCE;
+        const pool = new ConnectionPool(await source.migrateConnections(MAX_CONCURRENT_MIGRATES));
+        const count = source.servesDuringMigrate ? MAX_CONCURRENT_SLOTS : MAX_CONCURRENT_MIGRATES;
         return Array.from({ length: count }, () => ({ queue, pool }));
       }),
     );
@@ -180,6 +180,6 @@ async function assignAt(node: MovingNode, { slot, target }: SlotMove): Promise<v
   try {
     await node.setSlot(slot, 'NODE', target);
   } catch (error) {
-    if (!(error instanceof NodeReplyError) || !error.reply.startsWith(NO_MASTER_ANY_MORE)) throw error;
+    if (!(error instanceof NodeReplyError) || !error.reply.startsWith(NOT_A_MASTER_ERROR)) throw error;
   }
 }

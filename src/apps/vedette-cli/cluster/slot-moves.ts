@@ -4,9 +4,9 @@ import type { MoveProgress } from './move-progress.js';
 import { refuseOtherDatabases } from './other-databases.js';
 import type { ClusterSession } from './session.js';
 import { SlotMover } from './slot-mover.js';
-import { moveWholeSlots, type NodeMove } from './whole-slot-mover.js';
+import { moveSlotsAtomically, type NodeMove } from './atomic-slot-mover.js';
 
-export type { NodeMove } from './whole-slot-mover.js';
+export type { NodeMove } from './atomic-slot-mover.js';
 
 export async function moveSlots(
   session: ClusterSession,
@@ -15,7 +15,7 @@ export async function moveSlots(
   progress: MoveProgress,
 ): Promise<void> {
   const { options, credentials, report, platform } = session;
-  const left = await moveWholeSlots(session, moves, progress);
+  const left = await moveSlotsAtomically(session, moves, progress);
   await refuseOtherDatabases(left);
   const settings = { ...options, assignsUnservedSlot: false, credentials };
   await new SlotMover(cluster.masters, settings, report, platform.clock).move(left, progress);

@@ -4,7 +4,7 @@ import { FOOTER_BYTES } from '../../../data/rdb/format.js';
 import { NodeReplyError } from './errors.js';
 import type { ClusterNode } from './node.js';
 
-type ComparedNode = Pick<ClusterNode, 'address' | 'ask'>;
+type ComparedNode = Pick<ClusterNode, 'address' | 'request'>;
 
 /** The reply of DEBUG DIGEST-VALUE for a missing key. */
 const DIGEST_OF_NOTHING = '0'.repeat(40);
@@ -29,14 +29,14 @@ export async function findDifferentValues(
 
 /** Returns a digest for each key, null for a missing key. The whole list is null if the node refuses DEBUG. */
 async function digestsOf(node: ComparedNode, keys: readonly string[]): Promise<(string | null)[] | null> {
-  const digests = await node.ask('DEBUG', 'DIGEST-VALUE', keys);
+  const digests = await node.request('DEBUG', 'DIGEST-VALUE', keys);
   if (!Array.isArray(digests)) return null;
   return digests.map((digest) => (digest === DIGEST_OF_NOTHING ? null : String(digest)));
 }
 
 async function serialisation(node: ComparedNode, key: string): Promise<string | null> {
   // A node that is importing the slot needs ASKING. The other node ignores it.
-  const [, dump] = await Promise.all([node.ask('ASKING'), node.ask('DUMP', key)]);
+  const [, dump] = await Promise.all([node.request('ASKING'), node.request('DUMP', key)]);
   return dumpOf(node, dump);
 }
 

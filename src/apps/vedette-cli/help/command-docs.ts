@@ -28,8 +28,8 @@ export function sortedByName(commands: readonly CommandDocs[]): CommandDocs[] {
 /** Reads a command and its subcommands. */
 function readCommand(container: string | null, fullName: string, docs: WireReply): CommandDocs[] {
   const fields = new Map(fieldsOf(docs));
-  const ownName = toUpperAscii(fullName.slice(fullName.indexOf('|') + 1));
-  const words = container === null ? [ownName] : [container, ownName];
+  const shortName = toUpperAscii(fullName.slice(fullName.indexOf('|') + 1));
+  const words = container === null ? [shortName] : [container, shortName];
   const args = fields.get('arguments');
   const subcommands = fields.get('subcommands');
   return [
@@ -42,7 +42,7 @@ function readCommand(container: string | null, fullName: string, docs: WireReply
       args: args === undefined ? null : itemsOf(args).map(readArgument),
     },
     ...(subcommands === undefined ? [] : fieldsOf(subcommands)).flatMap(([name, sub]) =>
-      readCommand(ownName, name, sub),
+      readCommand(shortName, name, sub),
     ),
   ];
 }

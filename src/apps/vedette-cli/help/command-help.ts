@@ -1,6 +1,6 @@
 /** Help on commands: the texts of `help`, and hints and completions for the line at the prompt. */
 import { VEDETTE_VERSION } from '../../../base/config/version.js';
-import { isWord, splitWords, toLowerAscii } from '../../../base/resp/ascii.js';
+import { isWord, splitArgs, toLowerAscii } from '../../../base/resp/ascii.js';
 import { sortedByName, type CommandDocs } from './command-docs.js';
 import { argumentHint } from './hint.js';
 
@@ -40,7 +40,7 @@ export class CommandHelp {
 
   /** The arguments that can follow the line; null when the line does not begin with a command. */
   hint(line: string): string | null {
-    const words = splitWords(line);
+    const words = splitArgs(line);
     if (words === null) return null;
     // The last word is complete only when a space follows it.
     const known = /[ \t\n\v\f\r]$/.test(line) ? words : words.slice(0, -1);
@@ -56,11 +56,11 @@ export class CommandHelp {
 
   /** The lines to which this line can be completed. */
   completions(line: string): string[] {
-    const asksForHelp = toLowerAscii(line).startsWith('help ');
-    const helpStart = asksForHelp ? /^.{5}[ \t]*/.exec(line)![0] : '';
+    const isHelpRequest = toLowerAscii(line).startsWith('help ');
+    const helpStart = isHelpRequest ? /^.{5}[ \t]*/.exec(line)![0] : '';
     const begun = toLowerAscii(line.slice(helpStart.length));
     // `@` sorts before every letter.
-    const topics = [...(asksForHelp ? this.groups : []), ...this.commands.map(({ name }) => name)];
+    const topics = [...(isHelpRequest ? this.groups : []), ...this.commands.map(({ name }) => name)];
     return topics.filter((topic) => toLowerAscii(topic).startsWith(begun)).map((topic) => helpStart + topic);
   }
 }
@@ -69,12 +69,12 @@ function beginsWith(words: readonly string[], start: readonly string[]): boolean
   return start.length <= words.length && start.every((word, i) => isWord(words[i]!, toLowerAscii(word)));
 }
 
-function describe({ name, args, summary, since, group }: CommandDocs, tellsGroup: boolean): string {
+function describe({ name, args, summary, since, group }: CommandDocs, showsGroup: boolean): string {
   const lines = [
     `\r\n  \x1b[1m${name}\x1b[0m \x1b[90m${argumentHint(args ?? [], [])}\x1b[0m`,
     `  \x1b[33msummary:\x1b[0m ${summary}`,
     `  \x1b[33msince:\x1b[0m ${since}`,
-    ...(tellsGroup ? [`  \x1b[33mgroup:\x1b[0m ${group}`] : []),
+    ...(showsGroup ? [`  \x1b[33mgroup:\x1b[0m ${group}`] : []),
   ];
   return lines.map((line) => `${line}\r\n`).join('');
 }

@@ -8,7 +8,7 @@ export class HelpLoader {
   help: CommandHelp | null = null;
 
   /** @param query resolves to the server's reply; null when there is no reply or an error */
-  constructor(private readonly ask: (...args: string[]) => Promise<WireReply | null>) {}
+  constructor(private readonly query: (...args: string[]) => Promise<WireReply | null>) {}
 
   async load(): Promise<CommandHelp> {
     this.help ??= new CommandHelp(await this.commands());
@@ -16,7 +16,7 @@ export class HelpLoader {
   }
 
   private async commands(): Promise<ConstructorParameters<typeof CommandHelp>[0]> {
-    const reply = await this.ask('COMMAND', 'DOCS');
+    const reply = await this.query('COMMAND', 'DOCS');
     const known = reply === null ? null : readCommandDocs(reply);
     return known ?? (await import('./builtin-docs.js')).BUILTIN_DOCS;
   }

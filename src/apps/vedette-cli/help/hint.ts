@@ -8,19 +8,19 @@ import { toLowerAscii } from '../../../base/resp/ascii.js';
 
 /** @returns '' when nothing can follow or the words do not match */
 export function argumentHint(args: readonly CommandArgument[], words: readonly string[]): string {
-  const progress = args.map((argument) => new Progress(argument));
+  const progress = args.map((argument) => new ArgumentMatch(argument));
   const matched = words.length === 0 ? 0 : matchSequence(words, progress);
   return matched === words.length ? listHint(progress, ' ') : '';
 }
 
 /** The typed part of an argument. */
-class Progress {
+class ArgumentMatch {
   /** The number of typed words that belong to the argument. */
   words = 0;
   hasToken = false;
   hasValue = false;
   isComplete = false;
-  parts: readonly Progress[] = [];
+  parts: readonly ArgumentMatch[] = [];
 
   constructor(readonly argument: CommandArgument) {
     this.reset();
@@ -31,7 +31,7 @@ class Progress {
     this.hasToken = false;
     this.hasValue = false;
     this.isComplete = false;
-    this.parts = this.argument.parts.map((part) => new Progress(part));
+    this.parts = this.argument.parts.map((part) => new ArgumentMatch(part));
   }
 }
 
@@ -39,61 +39,61 @@ class Progress {
  * Matches words with arguments in order. Returns the number of matched words; 0 when a required argument does not
  * match.
  */
-function matchSequence(words: readonly string[], list: readonly Progress[]): number {
-  let taken = 0;
-  for (let i = 0; i < list.length && taken < words.length;) {
-    const rest = words.slice(taken);
+function matchSequence(words: readonly string[], list: readonly ArgumentMatch[]): number {
+  let consumed = 0;
+  for (let i = 0; i < list.length && consumed < words.length;) {
+    const rest = words.slice(consumed);
     if (list[i]!.argument.isOptional) {
       const end = nextRequired(list, i);
-      taken += matchInAnyOrder(rest, list.slice(i, end));
+      consumed += matchInAnyOrder(rest, list.slice(i, end));
       i = end;
       continue;
     }
     const count = match(rest, list[i]!);
     if (count === 0) return 0;
-    taken += count;
+    consumed += count;
     i++;
   }
-  return taken;
+  return consumed;
 }
 
 /** Adjacent optional arguments may come in any order. */
-function matchInAnyOrder(words: readonly string[], list: readonly Progress[]): number {
-  let taken = 0;
-  let latest: Progress | null = null;
-  while (taken < words.length) {
+function matchInAnyOrder(words: readonly string[], list: readonly ArgumentMatch[]): number {
+  let consumed = 0;
+  let latest: ArgumentMatch | null = null;
+  while (consumed < words.length) {
     let count = 0;
-    const found = list.find((one) => one.words === 0 && (count = match(words.slice(taken), one)) > 0);
+    const found = list.find((one) => one.words === 0 && (count = match(words.slice(consumed), one)) > 0);
     if (found === undefined) break;
     // When another argument has started, the previous one is complete, even if it could be repeated.
     if (latest !== null) latest.isComplete = true;
     latest = found;
-    taken += count;
+    consumed += count;
   }
-  return taken;
+  return consumed;
 }
 
-function match(words: readonly string[], progress: Progress): number {
+function match(words: readonly string[], progress: ArgumentMatch): number {
   const { isMultiple, isTokenMultiple, token } = progress.argument;
-  let taken = matchOnce(words, progress);
-  if (!isMultiple) return taken;
-  while (progress.isComplete && taken < words.length) {
+  let consumed = matchOnce(words, progress);
+  if (!isMultiple) return consumed;
+  while (progress.isComplete && consumed < words.length) {
     progress.reset();
-    const rest = words.slice(taken);
+    const rest = words.slice(consumed);
     if (token === null || isTokenMultiple) {
-      taken += matchOnce(rest, progress);
+      consumed += matchOnce(rest, progress);
     } else {
       // The token precedes only the first value.
-      taken += matchValue(rest, progress);
+      consumed += matchValue(rest, progress);
       progress.hasToken = progress.words > 0;
     }
   }
   // A repeatable argument is never complete.
   progress.isComplete = false;
-  return taken;
+  return consumed;
 }
 
-function matchOnce(words: readonly string[], progress: Progress): number {
+function matchOnce(words: readonly string[], progress: ArgumentMatch): number {
   const { token, type } = progress.argument;
   if (token === null) return matchValue(words, progress);
   if (toLowerAscii(token) !== toLowerAscii(words[0]!)) return 0;
@@ -109,7 +109,7 @@ const INTEGER_START = /^[ \t]*([+-]?[0-9]|$)/;
 const DOUBLE_START = /^[ \t]*([+-]?(\.?[0-9]|[iI][nN][fF]|[nN][aA][nN])|$)/;
 
 /** Returns the number of words of the argument, including its token. */
-function matchValue(words: readonly string[], progress: Progress): number {
+function matchValue(words: readonly string[], progress: ArgumentMatch): number {
   const { parts } = progress;
   switch (progress.argument.type) {
     case 'block':
@@ -124,28 +124,28 @@ function matchValue(words: readonly string[], progress: Progress): number {
     }
     case 'integer':
     case 'unix-time':
-      takeWord(progress, INTEGER_START.test(words[0]!));
+      consumeWord(progress, INTEGER_START.test(words[0]!));
       break;
     case 'double':
-      takeWord(progress, DOUBLE_START.test(words[0]!));
+      consumeWord(progress, DOUBLE_START.test(words[0]!));
       break;
     case 'string':
     case 'key':
     case 'pattern':
     case 'pure-token':
-      takeWord(progress, true);
+      consumeWord(progress, true);
       break;
   }
   return progress.words;
 }
 
-function takeWord(progress: Progress, fits: boolean): void {
+function consumeWord(progress: ArgumentMatch, fits: boolean): void {
   progress.words = fits ? progress.words + 1 : 0;
   progress.hasValue = fits;
   progress.isComplete = fits;
 }
 
-function listHint(list: readonly Progress[], separator: string): string {
+function listHint(list: readonly ArgumentMatch[], separator: string): string {
   const pieces: string[] = [];
   for (let i = 0; i < list.length;) {
     if (!list[i]!.argument.isOptional) {
@@ -165,7 +165,7 @@ function listHint(list: readonly Progress[], separator: string): string {
   return pieces.filter((piece) => piece !== '').join(separator);
 }
 
-function hint(progress: Progress): string {
+function hint(progress: ArgumentMatch): string {
   if (progress.isComplete) return '';
   const { argument, words, hasToken } = progress;
   const { token, type, isOptional, isMultiple } = argument;
@@ -178,7 +178,7 @@ function hint(progress: Progress): string {
   return opening + text + closing;
 }
 
-function valueHint({ argument, words, hasValue, parts }: Progress): string {
+function valueHint({ argument, words, hasValue, parts }: ArgumentMatch): string {
   switch (argument.type) {
     case 'oneof':
       if (words === 0) return listHint(parts, '|');
@@ -198,7 +198,7 @@ function valueHint({ argument, words, hasValue, parts }: Progress): string {
 /** `[name ...]`, independent of the typed words. */
 function repetitionHint(argument: CommandArgument): string {
   const { type, token, isTokenMultiple } = argument;
-  const { parts } = new Progress(argument);
+  const { parts } = new ArgumentMatch(argument);
   const word = isTokenMultiple && token !== null ? tokenText(token, type) : '';
   let value = '';
   if (type === 'oneof' || type === 'block') value = listHint(parts, type === 'oneof' ? '|' : ' ');
@@ -214,7 +214,7 @@ function shownName({ displayText, name }: CommandArgument): string {
   return (displayText ?? name) || '""';
 }
 
-function nextRequired(list: readonly Progress[], from: number): number {
+function nextRequired(list: readonly ArgumentMatch[], from: number): number {
   const found = list.findIndex(({ argument }, index) => index >= from && !argument.isOptional);
   return found === -1 ? list.length : found;
 }

@@ -2,13 +2,13 @@
 import { quoteBytes, textFromBytes } from '../../../base/resp/ascii.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { CliError } from '../errors.js';
-import { percentage, twoDecimals } from './figures.js';
+import { percentage, twoDecimals } from './number-format.js';
 import { databaseSize, KeyspaceWalk } from './keyspace-walk.js';
 import type { Mode, ModeContext } from './mode.js';
 import { ModeServer } from './mode-server.js';
 
 /** Statistics for the keys of one type. */
-interface TypeFigures {
+interface TypeStatistics {
   readonly name: string;
   /** The command that returns the number of elements; null when there is none. */
   readonly sizeCommand: string | null;
@@ -40,7 +40,7 @@ export const memoryKeys: Mode = (context) =>
   new BigKeys(context, context.options.modes.memorySamples ?? 0).run();
 
 class BigKeys {
-  private readonly types = new Map<string, TypeFigures>();
+  private readonly types = new Map<string, TypeStatistics>();
   private sampled = 0;
   private nameBytes = 0;
   private progress = '';
@@ -66,7 +66,7 @@ class BigKeys {
     let scans = 0;
     for (let keys = await walk.next(); keys !== null; keys = await walk.next()) {
       this.progress = `[${percentage(this.sampled, keyCount)}]`;
-      await this.look(server, keys);
+      await this.inspect(server, keys);
       if (options.intervalMs > 0 && ++scans % PAUSE_EVERY_SCANS === 0) await server.pause(options.intervalMs);
     }
     this.summarise(walk.isCancelled);
@@ -74,20 +74,20 @@ class BigKeys {
     return 0;
   }
 
-  private addType(name: string, sizeCommand: string | null, unit: string): TypeFigures {
+  private addType(name: string, sizeCommand: string | null, unit: string): TypeStatistics {
     const figures = { name, sizeCommand, unit, count: 0, totalSize: 0, biggest: 0, biggestKey: null };
     this.types.set(name, figures);
     return figures;
   }
 
-  private async look(server: ModeServer, keys: readonly string[]): Promise<void> {
-    const typeReplies = await server.askAll(keys.map((key) => ['TYPE', key]));
+  private async inspect(server: ModeServer, keys: readonly string[]): Promise<void> {
+    const typeReplies = await server.requestAll(keys.map((key) => ['TYPE', key]));
     const found = keys.flatMap((key, index) => {
       const type = this.typeOf(key, typeReplies[index]!);
       return type === null ? [] : [{ key, type, request: this.sizeRequest(type, key) }];
     });
     const requests = found.flatMap(({ request }) => (request === null ? [] : [request]));
-    const sizeReplies = await server.askAll(requests);
+    const sizeReplies = await server.requestAll(requests);
     let next = 0;
     for (const { key, type, request } of found) {
       this.count(type, key, request === null ? 0 : this.sizeOf(type, key, sizeReplies[next++]!));
@@ -95,7 +95,7 @@ class BigKeys {
   }
 
   /** Returns null when the key no longer exists. */
-  private typeOf(key: string, reply: WireReply): TypeFigures | null {
+  private typeOf(key: string, reply: WireReply): TypeStatistics | null {
     if (reply.type === 'error') throw new CliError(`TYPE returned an error: ${textFromBytes(reply.text)}`);
     if (reply.type !== 'simple') {
       throw new CliError(`Invalid reply type for TYPE on key '${textFromBytes(key)}'!`);
@@ -105,20 +105,20 @@ class BigKeys {
   }
 
   /** Returns null when the type has no command for its number of elements. */
-  private sizeRequest({ sizeCommand }: TypeFigures, key: string): string[] | null {
+  private sizeRequest({ sizeCommand }: TypeStatistics, key: string): string[] | null {
     const { samples } = this;
     if (samples === null) return sizeCommand === null ? null : [sizeCommand, key];
     return ['MEMORY', 'USAGE', key, ...(samples === 0 ? [] : ['SAMPLES', String(samples)])];
   }
 
-  private sizeOf({ sizeCommand }: TypeFigures, key: string, reply: WireReply): number {
+  private sizeOf({ sizeCommand }: TypeStatistics, key: string, reply: WireReply): number {
     if (reply.type === 'integer') return Number(reply.digits);
-    const asked = this.samples === null ? sizeCommand : 'MEMORY USAGE';
-    this.context.terminal.writeError(`Warning:  ${asked} on '${key}' failed (may have changed type)\n`);
+    const requested = this.samples === null ? sizeCommand : 'MEMORY USAGE';
+    this.context.terminal.writeError(`Warning:  ${requested} on '${key}' failed (may have changed type)\n`);
     return 0;
   }
 
-  private count(type: TypeFigures, key: string, size: number): void {
+  private count(type: TypeStatistics, key: string, size: number): void {
     const { terminal } = this.context;
     type.totalSize += size;
     type.count++;
@@ -136,7 +136,7 @@ class BigKeys {
     }
   }
 
-  private unitOf({ unit }: TypeFigures): string {
+  private unitOf({ unit }: TypeStatistics): string {
     return this.samples === null ? unit : 'bytes';
   }
 

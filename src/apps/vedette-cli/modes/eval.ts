@@ -7,15 +7,15 @@ import { CliError } from '../errors.js';
 const SEPARATOR = ',';
 
 /** Builds the EVAL command. @throws CliError when the file cannot be read */
-export function evalCommand(disk: Disk, path: string, words: readonly string[]): string[] {
+export function evalCommand(disk: Disk, path: string, args: readonly string[]): string[] {
   let script;
   try {
     script = disk.readFileSync(path).latin1Slice();
   } catch (error) {
     throw new CliError(`Can't open file '${path}': ${systemErrorText(error as Error)}`);
   }
-  const separator = words.indexOf(SEPARATOR);
-  const keys = separator === -1 ? words : words.slice(0, separator);
-  const rest = separator === -1 ? [] : words.slice(separator + 1);
+  const separator = args.indexOf(SEPARATOR);
+  const keys = separator === -1 ? args : args.slice(0, separator);
+  const rest = separator === -1 ? [] : args.slice(separator + 1);
   return ['EVAL', script, String(keys.length), ...keys, ...rest];
 }

@@ -1,6 +1,6 @@
 /** `--test_hint` and `--test_hint_file`: print the hint for a typed text, for tests. */
 import { systemErrorText } from '../../../base/platform/system-errors.js';
-import { splitWords } from '../../../base/resp/ascii.js';
+import { splitArgs } from '../../../base/resp/ascii.js';
 import { CliError } from '../errors.js';
 import { HelpLoader } from '../help/help-loader.js';
 import type { CommandHelp } from '../help/command-help.js';
@@ -21,7 +21,7 @@ export const checkHints: Mode = async (context) => {
   const help = await openHelp(context);
   let [passed, failed] = [0, 0];
   for (const line of fileLines(context)) {
-    const [input, expected] = splitWords(line) ?? [];
+    const [input, expected] = splitArgs(line) ?? [];
     if (input === undefined || line.startsWith('#')) continue;
     if (expected === undefined) throw new CliError(`Missing expected hint for input '${input}'`);
     const hint = help.hint(input) ?? NO_HINT;
@@ -48,7 +48,7 @@ async function openHelp(context: ModeContext): Promise<CommandHelp> {
     server = null;
   }
   const help = await new HelpLoader(async (...args) => {
-    const reply = (await server?.ask(...args)) ?? null;
+    const reply = (await server?.request(...args)) ?? null;
     return reply?.type === 'error' ? null : reply;
   }).load();
   server?.close();

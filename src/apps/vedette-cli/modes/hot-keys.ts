@@ -2,12 +2,12 @@
 import { quoteBytes, textFromBytes } from '../../../base/resp/ascii.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { CliError } from '../errors.js';
-import { percentage } from './figures.js';
+import { percentage } from './number-format.js';
 import { databaseSize, KeyspaceWalk } from './keyspace-walk.js';
 import type { Mode, ModeContext } from './mode.js';
 import { ModeServer } from './mode-server.js';
 
-const MOST_SHOWN = 16;
+const MAX_KEYS_SHOWN = 16;
 const REPORT_EVERY_KEYS = 1_000_000;
 /** With `-i`, the program pauses after this many SCANs. */
 const PAUSE_EVERY_SCANS = 100;
@@ -26,7 +26,7 @@ export const hotKeys: Mode = async (context) => {
   let [sampled, scans, progress] = [0, 0, ''];
   for (let keys = await walk.next(); keys !== null; keys = await walk.next()) {
     progress = `[${percentage(sampled, keyCount)}]`;
-    const replies = await server.askAll(keys.map((key) => ['OBJECT', 'FREQ', key]));
+    const replies = await server.requestAll(keys.map((key) => ['OBJECT', 'FREQ', key]));
     keys.forEach((key, index) => {
       const uses = usesOf(context, key, replies[index]!);
       sampled++;
@@ -69,9 +69,9 @@ export class HotKeyRanking {
 
   /** Adds a key if it belongs to the most used ones. Returns whether it does. */
   offer(key: string, uses: number): boolean {
-    const place = this.kept.findIndex((other) => other.uses >= uses);
-    const cooler = place === -1 ? this.kept.length : place;
-    const isFull = this.kept.length === MOST_SHOWN;
+    const position = this.kept.findIndex((other) => other.uses >= uses);
+    const cooler = position === -1 ? this.kept.length : position;
+    const isFull = this.kept.length === MAX_KEYS_SHOWN;
     if (uses === 0 || (isFull && cooler === 0)) return false;
     this.kept.splice(cooler, 0, { key, uses });
     if (isFull) this.kept.shift();

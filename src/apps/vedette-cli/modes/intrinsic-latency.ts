@@ -11,19 +11,19 @@ export function intrinsicLatency({ platform, terminal, options }: ModeContext): 
   const { clock, timers, processes } = platform;
   const durationMs = options.modes.intrinsicSeconds * 1000;
   const endMs = clock.monotonicMs() + durationMs;
-  let [runs, longestMicroseconds, isCancelled] = [0, 0, false];
+  let [runs, maxMicroseconds, isCancelled] = [0, 0, false];
   const stopListening = processes.onSignal('SIGINT', () => (isCancelled = true));
 
   /** Returns true at the end of the measurement. */
   const measure = (): boolean => {
     for (let i = 0; i < RUNS_PER_TURN; i++) {
       const startMs = clock.monotonicMs();
-      doSomething();
+      busyWork();
       const nowMs = clock.monotonicMs();
       const microseconds = Math.floor((nowMs - startMs) * 1000);
       runs++;
-      if (microseconds > longestMicroseconds) {
-        longestMicroseconds = microseconds;
+      if (microseconds > maxMicroseconds) {
+        maxMicroseconds = microseconds;
         terminal.write(`Max latency so far: ${microseconds} microseconds.\n`);
       }
       if (nowMs > endMs) return true;
@@ -42,7 +42,7 @@ export function intrinsicLatency({ platform, terminal, options }: ModeContext): 
       terminal.write(
         `\n${runs} total runs (avg latency: ${average.toFixed(4)} microseconds / ` +
           `${(average * 1000).toFixed(2)} nanoseconds per run).\n` +
-          `Worst run took ${(longestMicroseconds / average).toFixed(0)}x longer than the average latency.\n`,
+          `Worst run took ${(maxMicroseconds / average).toFixed(0)}x longer than the average latency.\n`,
       );
       resolve(0);
     };
@@ -51,7 +51,7 @@ export function intrinsicLatency({ platform, terminal, options }: ModeContext): 
 }
 
 /** A few microseconds of work that the compiler cannot remove: RC4's key setup. */
-function doSomething(): number {
+function busyWork(): number {
   const state = new Uint8Array(256);
   for (let i = 0; i < state.length; i++) state[i] = i;
   let [i, j, sum] = [0, 0, 0];

@@ -25,7 +25,7 @@ export class KeyspaceWalk {
       return null;
     }
     const { pattern, count } = this.settings;
-    const reply = await this.server.ask(
+    const reply = await this.server.request(
       'SCAN',
       this.cursor,
       ...(pattern === null ? [] : ['MATCH', pattern]),
@@ -45,7 +45,7 @@ export class KeyspaceWalk {
 
 /** @throws CliError when the server returns an error */
 export async function databaseSize(server: ModeServer): Promise<number> {
-  const reply = await server.ask('DBSIZE');
+  const reply = await server.request('DBSIZE');
   if (reply.type === 'integer') return Number(reply.digits);
   throw new CliError(
     reply.type === 'error'

@@ -1,5 +1,5 @@
 /** `--latency-dist`: prints the latencies of PING as one line of coloured characters per second. */
-import { takesEscapeCodes } from '../../../base/platform/terminal.js';
+import { supportsEscapeCodes } from '../../../base/platform/terminal.js';
 import type { Mode } from './mode.js';
 import { ModeServer } from './mode-server.js';
 import { SAMPLE_EVERY_MS } from './latency.js';
@@ -24,7 +24,7 @@ const RESET = '\x1b[0m\n';
 
 export const latencyDistribution: Mode = async (context) => {
   const { terminal, options, platform } = context;
-  const isPlain = !takesEscapeCodes(terminal, platform.processes.environment);
+  const isPlain = !supportsEscapeCodes(terminal, platform.processes.environment);
   const colours = options.modes.isMonochrome ? GREYS : COLOURS;
   const palette = isPlain ? null : colours;
   const intervalMs = options.intervalMs || DEFAULT_INTERVAL_MS;
@@ -33,7 +33,7 @@ export const latencyDistribution: Mode = async (context) => {
   let startMs = platform.clock.monotonicMs();
   for (let lines = 0; ;) {
     const sentMs = platform.clock.monotonicMs();
-    await server.askWithRetry('PING');
+    await server.requestWithRetry('PING');
     spectrum.add(platform.clock.monotonicMs() - sentMs);
     if (platform.clock.monotonicMs() - startMs > intervalMs) {
       if (lines++ % LEGEND_EVERY_LINES === 0) terminal.write(legend(palette));

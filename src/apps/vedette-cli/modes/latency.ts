@@ -1,8 +1,8 @@
 /** `--latency` and `--latency-history`: measure the latency of PING continuously. */
 import type { Clock } from '../../../base/platform/platform.js';
-import { writeOwnText } from '../own-text.js';
+import { writeStyledText } from '../styled-text.js';
 import type { OutputMode } from '../reply-format.js';
-import { twoDecimals } from './figures.js';
+import { twoDecimals } from './number-format.js';
 import type { Mode } from './mode.js';
 import { ModeServer } from './mode-server.js';
 
@@ -22,10 +22,10 @@ export const latency: Mode = async (context) => {
   let samples = new LatencySamples();
   let startMs = clock.monotonicMs();
   for (;;) {
-    samples.add(await wholeMillisecondsOf(clock, () => server.askWithRetry('PING')));
+    samples.add(await measureMs(clock, () => server.requestWithRetry('PING')));
     const passedMs = clock.monotonicMs() - startMs;
     if (output === 'terminal') {
-      writeOwnText(terminal, platform, CLEAR_LINE + samples.text(output));
+      writeStyledText(terminal, platform, CLEAR_LINE + samples.text(output));
     } else if (hasHistory) {
       terminal.write(samples.text(output));
     } else if (passedMs > singleRangeMs) {
@@ -43,7 +43,7 @@ export const latency: Mode = async (context) => {
 };
 
 /** Measures a duration as the difference of two times in whole milliseconds. */
-async function wholeMillisecondsOf(clock: Clock, work: () => Promise<unknown>): Promise<number> {
+async function measureMs(clock: Clock, work: () => Promise<unknown>): Promise<number> {
   const startMs = Math.floor(clock.monotonicMs());
   await work();
   return Math.floor(clock.monotonicMs()) - startMs;

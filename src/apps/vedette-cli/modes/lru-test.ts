@@ -1,7 +1,7 @@
 /** `--lru-test`: simulates a cache with 50 % writes and 50 % reads, where 20 % of the keys get 80 % of the requests. */
 import type { Randomness } from '../../../base/platform/platform.js';
 import { CliError } from '../errors.js';
-import { twoDecimals } from './figures.js';
+import { twoDecimals } from './number-format.js';
 import type { Mode } from './mode.js';
 import { ModeServer } from './mode-server.js';
 
@@ -22,11 +22,11 @@ export const lruTest: Mode = async (context) => {
     const startMs = clock.monotonicMs();
     let [hits, misses] = [0, 0];
     while (clock.monotonicMs() - startMs < CYCLE_MS) {
-      await askAll(
+      await requestAll(
         server,
         batch(() => ['SET', key(), randomValue(random)]),
       );
-      for (const reply of await askAll(
+      for (const reply of await requestAll(
         server,
         batch(() => ['GET', key()]),
       )) {
@@ -41,9 +41,12 @@ export const lruTest: Mode = async (context) => {
   }
 };
 
-async function askAll(server: ModeServer, commands: readonly string[][]): ReturnType<ModeServer['askAll']> {
+async function requestAll(
+  server: ModeServer,
+  commands: readonly string[][],
+): ReturnType<ModeServer['requestAll']> {
   try {
-    return await server.askAll(commands);
+    return await server.requestAll(commands);
   } catch (error) {
     throw error instanceof CliError ? new CliError('I/O error during LRU test') : error;
   }

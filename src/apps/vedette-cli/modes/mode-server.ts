@@ -8,7 +8,7 @@ import {
   type WireConnection,
 } from '../../../client/wire/wire-connection.js';
 import { CliError } from '../errors.js';
-import { writeOwnText } from '../own-text.js';
+import { writeStyledText } from '../styled-text.js';
 import { initializeConnection, connectToServer } from '../server-connection.js';
 import type { ModeContext } from './mode.js';
 
@@ -35,13 +35,13 @@ export class ModeServer {
   }
 
   /** @throws CliError when the connection is lost */
-  async ask(...args: string[]): Promise<WireReply> {
-    const [reply] = await this.askAll([args]);
+  async request(...args: string[]): Promise<WireReply> {
+    const [reply] = await this.requestAll([args]);
     return reply!;
   }
 
   /** Sends all commands before it reads the first reply. @throws CliError when the connection is lost */
-  async askAll(commands: readonly (readonly string[])[]): Promise<WireReply[]> {
+  async requestAll(commands: readonly (readonly string[])[]): Promise<WireReply[]> {
     for (const command of commands) this.current.send(command);
     const replies: WireReply[] = [];
     try {
@@ -58,18 +58,18 @@ export class ModeServer {
    * Like {@link request}, but reconnects until there is a reply. The attempts are shown on the terminal.
    * @throws CliError when the server is silent for longer than `-t` allows
    */
-  async askWithRetry(...args: string[]): Promise<WireReply> {
+  async requestWithRetry(...args: string[]): Promise<WireReply> {
     const { terminal, platform } = this.context;
     for (let tries = 0; ;) {
       try {
         const reply = await this.current.ask(args);
-        if (tries > 0) writeOwnText(terminal, platform, CLEAR_LINE);
+        if (tries > 0) writeStyledText(terminal, platform, CLEAR_LINE);
         return reply;
       } catch (error) {
         if (error instanceof ConnectionTimedOut) throw new CliError(`\nError: ${error.message}`);
         if (!(error instanceof ConnectionLost)) throw error;
       }
-      writeOwnText(terminal, platform, `${CLEAR_LINE}Reconnecting... ${++tries}\r`);
+      writeStyledText(terminal, platform, `${CLEAR_LINE}Reconnecting... ${++tries}\r`);
       await this.pause(RECONNECT_AFTER_MS);
       await this.reconnect();
     }

@@ -13,7 +13,7 @@ export async function announce(
   value: string,
 ): Promise<boolean> {
   terminal.writeError(`sending REPLCONF ${option} ${value}\n`);
-  const reply = await server.ask('REPLCONF', option, value);
+  const reply = await server.request('REPLCONF', option, value);
   if (reply.type !== 'error') return true;
   terminal.writeError(`REPLCONF ${option} error: ${reply.text}\n`);
   return false;

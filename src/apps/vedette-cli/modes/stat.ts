@@ -2,7 +2,7 @@
 import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CliError } from '../errors.js';
-import { humanBytes } from './figures.js';
+import { humanBytes } from './number-format.js';
 import type { Mode } from './mode.js';
 import { ModeServer } from './mode-server.js';
 
@@ -17,7 +17,7 @@ export const stat: Mode = async (context) => {
   const server = await ModeServer.connect(context);
   let earlierRequests = 0;
   for (let line = 0; ; line++) {
-    const reply = await server.askWithRetry('INFO');
+    const reply = await server.requestWithRetry('INFO');
     if (reply.type === 'error') throw new CliError(`ERROR: ${textFromBytes(reply.text)}`);
     const info = infoFields(reply.type === 'bulk' || reply.type === 'verbatim' ? reply.text : '');
     const requests = infoNumber(info, 'total_commands_processed');

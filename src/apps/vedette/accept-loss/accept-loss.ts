@@ -6,11 +6,11 @@ import type { LocalView } from '../../../member/decisions/local-view.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { serverName, shortName, type MemberName } from '../../../member/model/member-list.js';
 import { serverIn, type Report } from '../../../member/model/report.js';
-import { ROUND_MS } from '../../../member/times.js';
+import { PEER_ROUND_MS } from '../../../member/timeouts.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import { formatSlots } from '../../../cluster/view/slot-ranges.js';
 import type { Screen } from '../screen.js';
-import type { MemberAccess } from '../serve/member-access.js';
+import type { MemberClient } from '../serve/member-client.js';
 import { untilReport } from '../serve/admin-commands.js';
 import { describeExtent, planLoss, prefixOf, refusalOf, type LossPlan } from './loss-plan.js';
 import { reopenLostSlots } from './lost-slots.js';
@@ -25,7 +25,7 @@ export interface LossOptions {
 
 /** @throws ServeError */
 export async function acceptLoss(
-  access: MemberAccess,
+  access: MemberClient,
   screen: Pick<Screen, 'line'>,
   member: MemberName,
   { isDryRun, confirm }: LossOptions = {},
@@ -52,7 +52,7 @@ export async function acceptLoss(
       await promote(access, screen, member, local, ranges);
     } catch (error) {
       if (!(error instanceof ServeError && error.code === 'REFUSED')) throw error;
-      failures.push(prefixOf(local.own.shard) + error.message);
+      failures.push(prefixOf(local.localServer.shard) + error.message);
     }
   }
   if (failures.length > 0 && (lostCount > 0 || failures.length === promotions.length))
@@ -71,10 +71,10 @@ export async function acceptLoss(
 }
 
 /** @throws ServeError */
-async function checkedPlan(access: MemberAccess, member: MemberName): Promise<LossPlan> {
-  for (let former = new SlotSet(); ; await delay(access.machine.timers, ROUND_MS)) {
+async function checkedPlan(access: MemberClient, member: MemberName): Promise<LossPlan> {
+  for (let former = new SlotSet(); ; await delay(access.machine.timers, PEER_ROUND_MS)) {
     // This machine may reach members that the named member cannot reach.
-    const reports = await access.askAll(member);
+    const reports = await access.fetchAllReports(member);
     const groupView = reports[0].group && GroupView.of(reports);
     if (groupView === null)
       throw new ServeError(
@@ -92,10 +92,10 @@ async function checkedPlan(access: MemberAccess, member: MemberName): Promise<Lo
 }
 
 /** Checks that no master is running, because a server can be a working master while its member hangs. @throws ServeError */
-async function expectNoMaster(access: MemberAccess, local: LocalView): Promise<void> {
-  const scope = { list: local.groupView.list, shard: local.own.shard };
+async function expectNoMaster(access: MemberClient, local: LocalView): Promise<void> {
+  const scope = { list: local.groupView.list, shard: local.localServer.shard };
   const silent = silentIn(local);
-  const leads = await Promise.all(silent.map((name) => access.leads(name, scope)));
+  const leads = await Promise.all(silent.map((name) => access.isMaster(name, scope)));
   if (leads.includes(true))
     throw new ServeError(
       'REFUSED',
@@ -105,22 +105,29 @@ async function expectNoMaster(access: MemberAccess, local: LocalView): Promise<v
 
 /** @throws ServeError */
 async function promote(
-  access: MemberAccess,
+  access: MemberClient,
   screen: Pick<Screen, 'line'>,
   member: MemberName,
   local: LocalView,
   lostSlots: string,
 ): Promise<void> {
-  const { own, shard } = local;
-  const prefix = prefixOf(own.shard);
-  const formerTerm = own.view?.term ?? 0;
-  await sendWhenIdle(access, member, 'accept-loss', serverName(own.name, own.shard?.number), lostSlots);
+  const { localServer, shard } = local;
+  const prefix = prefixOf(localServer.shard);
+  const formerTerm = localServer.view?.term ?? 0;
+  await sendWhenIdle(
+    access,
+    member,
+    'accept-loss',
+    serverName(localServer.name, localServer.shard?.number),
+    lostSlots,
+  );
   // A member that has replicated the data can become the master before the next report.
   const hasMaster = (report: Report): boolean => {
-    const view = serverIn(report, own.shard)?.view ?? null;
+    const view = serverIn(report, localServer.shard)?.view ?? null;
     return view !== null && (view.isLeading || (view.isInSync && view.term > formerTerm));
   };
-  const master = serverIn(await untilReport(access, member, hasMaster), own.shard)?.view?.master ?? member;
+  const master =
+    serverIn(await untilReport(access, member, hasMaster), localServer.shard)?.view?.master ?? member;
   screen.line(`${prefix}${master} is the master. Members without data will resynchronize from it.`);
   const silent = silentIn(local);
   if (silent.length < majorityOf(shard.members.length)) return;
@@ -131,8 +138,8 @@ async function promote(
 
 /** Retries the request, because a member refuses it while saving a layout, which the previous step may have changed. @throws ServeError */
 async function sendWhenIdle(
-  access: MemberAccess,
-  ...request: Parameters<MemberAccess['request']>
+  access: MemberClient,
+  ...request: Parameters<MemberClient['request']>
 ): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -141,7 +148,7 @@ async function sendWhenIdle(
     } catch (error) {
       const isTemporary = error instanceof ServeError && error.message.endsWith('try again');
       if (!isTemporary || attempt === MAX_ATTEMPTS) throw error;
-      await delay(access.machine.timers, ROUND_MS);
+      await delay(access.machine.timers, PEER_ROUND_MS);
     }
   }
 }

@@ -1,6 +1,6 @@
 /** What `vedette group accept-loss` would do at a member, and what that loses. Pure. */
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { refusalOfLoss } from '../../../member/decisions/accept-loss.js';
+import { acceptLossRefusal } from '../../../member/decisions/accept-loss.js';
 import { abandonedMachines, forcedLayout } from '../../../member/decisions/forced-layout.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
 import { LocalView } from '../../../member/decisions/local-view.js';
@@ -11,11 +11,11 @@ import {
   planRecovery,
   unclaimedSlots,
   undecidedShards,
-} from '../../../member/decisions/recovery.js';
+} from '../../../member/decisions/slot-recovery-plan.js';
 import type { ShardView } from '../../../member/decisions/shard-view.js';
 import { shardName, type ShardId } from '../../../member/model/layout.js';
 import type { MemberName } from '../../../member/model/member-list.js';
-import { sentenceOf } from '../../../member/model/report.js';
+import { describeBlocker } from '../../../member/model/report.js';
 import { counted } from '../../../base/text/format.js';
 
 export interface LossPlan {
@@ -34,7 +34,7 @@ export interface LossPlan {
 }
 
 export function planLoss(groupView: GroupView): LossPlan {
-  const { own, group, contacts } = groupView;
+  const { localMember, group, contacts } = groupView;
   const { layout } = group;
   const forced = layout && forcedLayout(groupView, layout);
   if (layout === null || forced === null)
@@ -42,18 +42,18 @@ export function planLoss(groupView: GroupView): LossPlan {
   return {
     forcedVersion: forced.version,
     abandoned: abandonedMachines(groupView, layout),
-    ...planShards(new GroupView(own, { ...group, layout: forced }, contacts)),
+    ...planShards(new GroupView(localMember, { ...group, layout: forced }, contacts)),
   };
 }
 
 function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'abandoned'> {
-  const { own, list } = groupView;
+  const { localMember, list } = groupView;
   const promotions: LocalView[] = [];
   const refusals = new Map<ShardView, string>();
   const lost = new SlotSet();
-  for (const local of own.servers.flatMap(({ shard }) => LocalView.of(groupView, shard) ?? [])) {
-    const objection = objectionAt(local);
-    const plan = objection ?? (list.isCluster ? planRecovery(groupView, local.shard, local.own) : null);
+  for (const local of localMember.servers.flatMap(({ shard }) => LocalView.of(groupView, shard) ?? [])) {
+    const blocker = blockerAt(local);
+    const plan = blocker ?? (list.isCluster ? planRecovery(groupView, local.shard, local.localServer) : null);
     if (typeof plan === 'string') {
       refusals.set(local.shard, refusalOf(local, plan));
       continue;
@@ -78,8 +78,8 @@ function planShards(groupView: GroupView): Omit<LossPlan, 'forcedVersion' | 'aba
   };
 }
 
-export function refusalOf({ own }: LocalView, reason: string): string {
-  return `${prefixOf(own.shard)}${own.name} cannot be promoted: ${reason}`;
+export function refusalOf({ localServer }: LocalView, reason: string): string {
+  return `${prefixOf(localServer.shard)}${localServer.name} cannot be promoted: ${reason}`;
 }
 
 export function prefixOf(shard: ShardId | undefined): string {
@@ -91,7 +91,7 @@ export function describeExtent(
   { abandoned, promotions, emptied, lostSlots }: LossPlan,
   formatTime: (ms: number) => string,
 ): string[] {
-  const lines = promotions.map(({ own: { name, shard, hasData, dataset } }) => {
+  const lines = promotions.map(({ localServer: { name, shard, hasData, dataset } }) => {
     if (!hasData) return `${name} has no data, so all keys are lost.`;
     const data = dataset === undefined ? 'the data' : `the ${counted(dataset.keyCount, 'key')}`;
     const end =
@@ -110,11 +110,11 @@ export function describeExtent(
   return lines;
 }
 
-function objectionAt(local: LocalView): string | null {
-  const { groupView, own, shard } = local;
-  if (own.trouble !== undefined) return sentenceOf(own.trouble);
-  const objection = refusalOfLoss(local);
-  if (objection !== null || own.hasData || !groupView.list.isCluster) return objection;
+function blockerAt(local: LocalView): string | null {
+  const { groupView, localServer, shard } = local;
+  if (localServer.trouble !== undefined) return describeBlocker(localServer.trouble);
+  const blocker = acceptLossRefusal(local);
+  if (blocker !== null || localServer.hasData || !groupView.list.isCluster) return blocker;
   if (shard.members.length === 0) return 'it is a spare';
   const silent = shard.members.filter((name) => shard.viewOf(name) === null);
   if (silent.length > 0)

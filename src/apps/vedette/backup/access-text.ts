@@ -11,7 +11,7 @@ export function accessFields({ made, left }: AccessReport = { made: [], left: []
     deletedUsers: names(({ kind }) => kind === 'deletion'),
     usersWithoutPassword: names(({ needsPassword }) => needsPassword === true),
     settings: Object.fromEntries(
-      made.filter(({ kind }) => kind === 'setting').map(({ name, words }) => [name, printable(words[0])]),
+      made.filter(({ kind }) => kind === 'setting').map(({ name, args }) => [name, printable(args[0])]),
     ),
     notRestored: left
       .filter(({ changes }) => changes.length > 0)

@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import { BackupError } from '../../../operations/backup/errors.js';
 import { openArchive } from '../../../operations/backup/format/catalog.js';
-import { snapshotName } from '../../../operations/backup/format/names.js';
+import { snapshotName } from '../../../operations/backup/format/object-names.js';
 import { isMidRestore } from '../../../operations/backup/format/snapshots.js';
-import { withPublicKeys } from '../../../operations/backup/keys.js';
-import { formatMoment, keysOf, MID_RESTORE_TEXT } from '../../../operations/backup/listing/overview.js';
-import { openPlace, type Place } from '../../../operations/backup/place.js';
+import { withPublicKeys } from '../../../operations/backup/encryption-keys.js';
+import { formatRestorePoint, keysOf, MID_RESTORE_TEXT } from '../../../operations/backup/listing/overview.js';
+import { openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
 import { findMasters, type Masters } from '../../../operations/backup/taking/masters.js';
 import { takeBackup } from '../../../operations/backup/taking/take-backup.js';
 import { namedLogin } from '../../../client/credentials.js';
@@ -16,7 +16,7 @@ import { machineName } from '../../../base/platform/node/machine.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Screen } from '../screen.js';
-import { onAskedToEnd, statusOfSignal } from '../signals.js';
+import { onTerminationSignal, statusOfSignal } from '../signals.js';
 import type { BackupFlags } from './backup-flags.js';
 import { eventText, isWarning } from './event-text.js';
 import { memberLogin } from './member-login.js';
@@ -24,12 +24,12 @@ import { serversFrom } from './server-flags.js';
 
 const PROGRESS_INTERVAL_MS = 200;
 /** A long timeout, because a timeout costs a one-shot backup all its work, and a server that forks for a snapshot replies late. */
-const PATIENT_TIMEOUT_MS = 10_000;
+const ONE_SHOT_TIMEOUT_MS = 10_000;
 
 interface Run {
   readonly machine: Platform;
   readonly masters: Masters;
-  readonly place: Place;
+  readonly location: BackupLocation;
   readonly screen: Screen;
   readonly flags: BackupFlags;
   readonly signal: AbortSignal;
@@ -46,7 +46,7 @@ export async function backup(
   const isPatient = flags.follow === undefined && command.getOptionValueSource('timeout') === 'default';
   const ending = new AbortController();
   let failure = 1;
-  const stopListening = onAskedToEnd(platform, (signal) => {
+  const stopListening = onTerminationSignal(platform, (signal) => {
     failure = statusOfSignal(signal);
     // A second signal exits immediately, without waiting for storage that hangs.
     if (ending.signal.aborted) platform.processes.exit(failure);
@@ -55,19 +55,19 @@ export async function backup(
   let masters: Masters | null = null;
   try {
     const storing = withStorage(platform);
-    const place = await withPublicKeys(
+    const location = await withPublicKeys(
       storing,
-      await openPlace(storing, flags.to, ending.signal),
+      await openLocation(storing, flags.to, ending.signal),
       flags.encryptTo,
     );
-    const timeoutMs = isPatient ? PATIENT_TIMEOUT_MS : servers.timeoutMs;
+    const timeoutMs = isPatient ? ONE_SHOT_TIMEOUT_MS : servers.timeoutMs;
     const serverCredentials = namedLogin(
       memberLogin(platform) ?? servers.serverCredentials,
       flags.clientName ?? observerNameIn(servers),
     );
     masters = await findMasters(machine, { ...servers, serverCredentials, timeoutMs }, machineName());
-    const run = { machine, masters, place, screen, flags, signal: ending.signal };
-    if (!flags.follow) return await once(run);
+    const run = { machine, masters, location, screen, flags, signal: ending.signal };
+    if (!flags.follow) return await backupOnce(run);
     await follow(run);
     return 0;
   } catch (error) {
@@ -83,7 +83,7 @@ export async function backup(
 }
 
 /** Resolves to the exit status. */
-async function once({ machine, masters, place, screen, flags, signal }: Run): Promise<number> {
+async function backupOnce({ machine, masters, location, screen, flags, signal }: Run): Promise<number> {
   const { clock } = machine;
   const startedAtMs = clock.monotonicMs();
   let shownAtMs = -Infinity;
@@ -99,7 +99,7 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
   };
   show('Waiting for the snapshot');
   const { manifest, servers, deletedCount } = await takeBackup(
-    { machine, masters, place, takesOver: flags.takeOver },
+    { machine, masters, location, takesOver: flags.takeOver },
     flags.keep ?? null,
     { onProgress, onWarning },
     signal,
@@ -117,9 +117,9 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
       crc64,
     }));
     screen.json({
-      place: place.description,
+      place: location.description,
       id,
-      time: formatMoment(atMs),
+      time: formatRestorePoint(atMs),
       atMs,
       keys,
       incomplete: isMidRestore(manifest),
@@ -130,10 +130,10 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
     });
   } else {
     screen.line(
-      `Backed up the data as of ${formatMoment(atMs)} from ${listed(servers)} in ${formatDuration(durationMs)}:`,
+      `Backed up the data as of ${formatRestorePoint(atMs)} from ${listed(servers)} in ${formatDuration(durationMs)}:`,
     );
     screen.line(
-      `  ${keys === null ? '' : `${counted(keys, 'key')}, `}${counted(manifest.files.length, 'file')}, ${formatBytes(sizeBytes)}, in ${place.description}/${snapshotName(id, '')}`,
+      `  ${keys === null ? '' : `${counted(keys, 'key')}, `}${counted(manifest.files.length, 'file')}, ${formatBytes(sizeBytes)}, in ${location.description}/${snapshotName(id, '')}`,
     );
   }
   if (deletedCount > 0 && !screen.isJson) screen.line(`Deleted ${counted(deletedCount, 'older backup')}.`);
@@ -142,15 +142,16 @@ async function once({ machine, masters, place, screen, flags, signal }: Run): Pr
   return 1;
 }
 
-async function follow({ machine, masters, place, screen, flags, signal }: Run): Promise<void> {
-  const { Follower, followerSettings, Notes } = await import('../../../operations/backup/following/index.js');
+async function follow({ machine, masters, location, screen, flags, signal }: Run): Promise<void> {
+  const { Follower, followerSettings, FollowerReporter } =
+    await import('../../../operations/backup/following/index.js');
   const { clock, timers } = machine;
   // A wrong address or login fails the command at the start. Later errors are retried.
-  await masters.readAnswering();
-  const { archive } = await openArchive(machine, place, masters.description);
-  const notes = new Notes((event) => {
+  await masters.readResponding();
+  const { archive } = await openArchive(machine, location, masters.description);
+  const notes = new FollowerReporter((event) => {
     const line = `${screen.timeOfDay(clock.nowMs())}  ${eventText(event)}`;
-    if (screen.isJson) screen.json({ time: formatMoment(clock.nowMs()), ...event });
+    if (screen.isJson) screen.json({ time: formatRestorePoint(clock.nowMs()), ...event });
     else screen.line(isWarning(event) ? screen.colors.yellow(line) : line);
   });
   let shown = '';
@@ -159,14 +160,16 @@ async function follow({ machine, masters, place, screen, flags, signal }: Run): 
     if (JSON.stringify(progress) === shown) return;
     shown = JSON.stringify(progress);
     if (screen.isJson) screen.json(progress);
-    else screen.footer(newestMs === null ? '' : `Restorable up to ${formatMoment(newestMs)}`);
+    else screen.footer(newestMs === null ? '' : `Restorable up to ${formatRestorePoint(newestMs)}`);
   };
   const progress = timers.every(PROGRESS_INTERVAL_MS, showProgress);
   try {
     const settings = followerSettings(flags.bufferMb, flags.keep, flags.snapshotEvery);
-    const isStored = await new Follower({ ...settings, machine, masters, place, archive, notes }).run(signal);
+    const isStored = await new Follower({ ...settings, machine, masters, location, archive, notes }).run(
+      signal,
+    );
     if (!isStored)
-      throw new BackupError('PLACE', `The last writes could not be stored in ${place.description}.`);
+      throw new BackupError('PLACE', `The last writes could not be stored in ${location.description}.`);
   } finally {
     progress.cancel();
     showProgress();

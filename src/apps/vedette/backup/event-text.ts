@@ -1,6 +1,6 @@
 /** Formats the events of a continuous backup as sentences. Pure. */
 import { counted, formatBytes } from '../../../base/text/format.js';
-import type { FollowerEvent } from '../../../operations/backup/following/notes.js';
+import type { FollowerEvent } from '../../../operations/backup/following/follower-reporter.js';
 
 export function eventText(event: FollowerEvent): string {
   switch (event.event) {

@@ -4,7 +4,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { Screen } from '../screen.js';
 import { identityOption } from './key-flags.js';
-import { parseMoment } from './moments.js';
+import { parsePointInTime } from './point-in-time.js';
 import type { ListingFlags, RestoreFlags } from './restore-flags.js';
 import { addServerOptions } from './server-flags.js';
 import { parseSlots } from './slot-ranges.js';
@@ -25,15 +25,15 @@ export function addRestoreCommands(
     .option('--verify', 'verify the backups by reading and loading them')
     .addOption(
       new Option('--delete <time>', 'delete the backups of the lost data whose history ends at this time')
-        .argParser((text) => parseMoment(text, platform.clock))
+        .argParser((text) => parsePointInTime(text, platform.clock))
         .conflicts('verify'),
     )
     .addOption(identityOption())
     .option('--json', 'print one JSON object')
-    .action(async (place: string, flags: ListingFlags) => {
-      const { backups } = await import('./backups.js');
+    .action(async (location: string, flags: ListingFlags) => {
+      const { backups } = await import('./list-backups.js');
       const screen = new Screen(terminal, platform, flags.json ?? false);
-      onStatus(await backups(platform, screen, place, flags));
+      onStatus(await backups(platform, screen, location, flags));
     });
 
   const restoreCommand = program
@@ -45,7 +45,7 @@ export function addRestoreCommands(
       (text, earlier: readonly string[] = []) => [...earlier, text],
     )
     .option('--until <time>', 'the point in time to restore (default: the latest)', (text) =>
-      parseMoment(text, platform.clock),
+      parsePointInTime(text, platform.clock),
     )
     .addOption(identityOption())
     .option('--match <pattern>', 'restore only the keys that match this pattern')

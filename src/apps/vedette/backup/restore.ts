@@ -1,17 +1,17 @@
 /** `vedette restore`: runs a restore, and prints its progress and its result. */
 import type { Command } from 'commander';
 import { BackupError } from '../../../operations/backup/errors.js';
-import { ARCHIVE_NAME } from '../../../operations/backup/format/names.js';
+import { ARCHIVE_NAME } from '../../../operations/backup/format/object-names.js';
 import { MARKER_KEY } from '../../../operations/backup/format/restore-marker.js';
-import { withPrivateKeys } from '../../../operations/backup/keys.js';
-import { formatMoment } from '../../../operations/backup/listing/overview.js';
-import { openPlace } from '../../../operations/backup/place.js';
+import { withPrivateKeys } from '../../../operations/backup/encryption-keys.js';
+import { formatRestorePoint } from '../../../operations/backup/listing/overview.js';
+import { openLocation } from '../../../operations/backup/backup-location.js';
 import { abandonRestore } from '../../../operations/backup/restoring/abandoned-restore.js';
 import { archiveSource } from '../../../operations/backup/restoring/archive-source.js';
 import type { Contents, Source } from '../../../operations/backup/restoring/dataset.js';
 import { RestoreError } from '../../../operations/backup/restoring/errors.js';
 import { restoreToFile } from '../../../operations/backup/restoring/file-restore.js';
-import { plainFiles } from '../../../operations/backup/restoring/plain-file.js';
+import { plainFiles } from '../../../operations/backup/restoring/rdb-file-source.js';
 import type {
   RestoreObserver,
   RestoreRequest,
@@ -19,7 +19,7 @@ import type {
 } from '../../../operations/backup/restoring/request.js';
 import { ServerRestore } from '../../../operations/backup/restoring/server-restore.js';
 import { SlotRestore } from '../../../operations/backup/restoring/slot-restore.js';
-import { withoutPasswords } from '../../../base/config/hidden-passwords.js';
+import { withoutPasswords } from '../../../base/config/password-redaction.js';
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Platform } from '../../../base/platform/platform.js';
@@ -133,31 +133,31 @@ async function sourceAt(
   observer: RestoreObserver,
 ): Promise<Source> {
   const { disk } = platform;
-  const place = from.find(
+  const location = from.find(
     (text) => text !== '-' && (text.includes('://') || disk.statusSync(text)?.isDirectory === true),
   );
-  const encrypted = from.find((text) => text !== place && text.endsWith('.rdb.age'));
+  const encrypted = from.find((text) => text !== location && text.endsWith('.rdb.age'));
   if (encrypted !== undefined)
     throw new RestoreError(
       'SOURCE',
       `${encrypted} is encrypted. Pass its backup location to --from, or pipe the output of \`age -d -i KEYS\` to --from -.`,
     );
-  if (place === undefined) return plainFiles(withStorage(platform), from, pattern);
+  if (location === undefined) return plainFiles(withStorage(platform), from, pattern);
   if (from.length > 1)
     throw new RestoreError(
       'SOURCE',
-      `only RDB files can be merged, and ${withoutPasswords(place)} is a backup location. Export it to a file with --to-file.`,
+      `only RDB files can be merged, and ${withoutPasswords(location)} is a backup location. Export it to a file with --to-file.`,
     );
-  const has = (name: string): boolean => disk.statusSync(`${place}/${name}`) !== null;
-  if (!place.includes('://') && has('manifest.json') && !has(ARCHIVE_NAME))
+  const has = (name: string): boolean => disk.statusSync(`${location}/${name}`) !== null;
+  if (!location.includes('://') && has('manifest.json') && !has(ARCHIVE_NAME))
     throw new RestoreError(
       'SOURCE',
-      `${place} is a single backup inside a backup location. Pass the directory that contains ${ARCHIVE_NAME} to --from, and the ID of the backup to --until.`,
+      `${location} is a single backup inside a backup location. Pass the directory that contains ${ARCHIVE_NAME} to --from, and the ID of the backup to --until.`,
     );
   const storing = withStorage(platform);
   return archiveSource(
     platform,
-    await withPrivateKeys(storing, await openPlace(storing, place), identity),
+    await withPrivateKeys(storing, await openLocation(storing, location), identity),
     (text) => observer.onWarning(text),
     dryRun !== true,
   );
@@ -183,7 +183,7 @@ function print(screen: Screen, result: RestoreResult, isDryRun: boolean, duratio
   const { contents, targets, replacedKeys, keptKeys, timeMs } = result;
   const { expiredKeys, sizeBytes } = contents;
   const keys = contents.keys - (keptKeys ?? 0);
-  const time = timeMs === null ? null : formatMoment(timeMs);
+  const time = timeMs === null ? null : formatRestorePoint(timeMs);
   const databases = [...contents.databases].sort((a, b) => a - b);
   const libraries = contents.functions.size;
   if (screen.isJson) {

@@ -1,8 +1,8 @@
 /** Formats command lines for a report, which may be shared with others. Pure. */
 
 /** Joins arguments with shell quoting. */
-export function commandLineOf(words: readonly string[]): string {
-  return words
+export function commandLineOf(args: readonly string[]): string {
+  return args
     .map(withoutSecrets)
     .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
     .join(' ');

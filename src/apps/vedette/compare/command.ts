@@ -4,7 +4,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { LabError } from '../../topologies/errors.js';
 import { canRelay } from '../../topologies/fault-network.js';
-import { fittedTo } from '../../topologies/imported/engine-lines.js';
+import { adaptToEngine } from '../../topologies/imported/engine-compatibility.js';
 import {
   importConfiguration,
   type ConfigurationFiles,
@@ -12,7 +12,7 @@ import {
 import { addConfigOption, addSentinelConfigOptions } from '../configuration-flags.js';
 import { countFrom, ENGINE_NAMES, millisecondsFrom, type EngineName } from '../option-values.js';
 import { Screen } from '../screen.js';
-import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
+import { MIN_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { formatTable } from '../text-layout.js';
 import { commandLineOf } from './command-line.js';
 import { findEngines, type EngineFlags } from './engines.js';
@@ -89,7 +89,7 @@ export async function completeSettings(platform: Platform, flags: CompareFlags):
   if (imported === null) return settings;
   const engines: NamedEngine[] = [];
   for (const engine of settings.engines)
-    engines.push({ ...engine, imported: await fittedTo(platform, engine.engine, imported) });
+    engines.push({ ...engine, imported: await adaptToEngine(platform, engine.engine, imported) });
   if (settings.overridesTimeouts) return { ...settings, engines };
   // A timeout that only one of the files sets applies to both Sentinel and Cluster, so that they can be compared.
   const downAfterMs = imported.master?.downAfterMs ?? imported.nodeTimeoutMs ?? settings.downAfterMs;
@@ -237,12 +237,12 @@ function topologiesOf({
   tls,
   downAfter,
 }: CompareFlags): readonly TopologyName[] {
-  const canServe = (downAfter ?? Infinity) >= LEAST_DOWN_AFTER_MS;
+  const canServe = (downAfter ?? Infinity) >= MIN_DOWN_AFTER_MS;
   const own = topology?.find((name) => name === 'serve' || name.startsWith('guarded'));
   if (own !== undefined && !engine.includes('vedette'))
     throw new RangeError(`Stock Redis has no topology ${own}. Add vedette to --engine`);
   if (topology?.includes('serve') === true && !canServe)
-    throw new RangeError(`vedette serve needs a --down-after of at least ${LEAST_DOWN_AFTER_MS}ms`);
+    throw new RangeError(`vedette serve needs a --down-after of at least ${MIN_DOWN_AFTER_MS}ms`);
   return (
     topology ?? [
       'sentinel',

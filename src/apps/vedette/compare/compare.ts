@@ -9,7 +9,7 @@ import { statusOfSignal } from '../signals.js';
 import { wrapText } from '../text-layout.js';
 import { withoutSecrets } from './command-line.js';
 import { expectedTrialMs, formatEstimate } from './duration.js';
-import { identityOf, nameOfColumn, triedOf } from './figures.js';
+import { identityOf, nameOfColumn, triedOf } from './column-statistics.js';
 import { requireWritable, writeOutputs, type Outputs } from './outputs.js';
 import { Progress } from './progress.js';
 import { reportOf } from './report/report.js';

@@ -3,7 +3,7 @@ import { budgetOf, totalOf } from './budget.js';
 import { needsFailover, timeoutMsOf, type Column, type CompareSettings, type Fault } from './settings.js';
 import { FLAPS, LASTING_TIMEOUTS } from './trial/faults.js';
 import { AFTER_FAILOVER_MS, AFTER_RECOVERY_MS, FAULT_TIME_RANGE_MS, WARM_UP_MS } from './trial/trial.js';
-import { FULL_SPEED_MS } from './workload/full-speed.js';
+import { FULL_SPEED_MS } from './workload/peak-throughput.js';
 
 /** Time in which six processes and the client start and end. */
 const START_AND_END_MS = 5000;

@@ -36,7 +36,7 @@ export function requireWritable({ disk }: Platform, outputs: Outputs, inputs: re
     const [file, directory] = [disk.identitySync(path), disk.identitySync(disk.absolutePath(`${path}/..`))];
     return JSON.stringify(file ?? [directory, disk.absolutePath(path).split(/[\\/]/).at(-1)]);
   };
-  const taken = new Map(inputs.map((path) => [identityOf(path), 'which this command reads']));
+  const usedPaths = new Map(inputs.map((path) => [identityOf(path), 'which this command reads']));
   for (const [name, path] of pathsOf(outputs)) {
     const refuse = (reason: string): never => {
       throw new LabError('NOT_WRITABLE', `--${name} ${path} cannot be written: ${reason}`);
@@ -48,9 +48,9 @@ export function requireWritable({ disk }: Platform, outputs: Outputs, inputs: re
     if (!disk.isWritableSync(status === null ? directory : path)) refuse('permission denied');
     // A device such as /dev/null may receive several outputs.
     if (status?.isFile === false) continue;
-    const other = taken.get(identityOf(path));
+    const other = usedPaths.get(identityOf(path));
     if (other !== undefined) refuse(`it is a file ${other}`);
-    taken.set(identityOf(path), `that --${name} writes`);
+    usedPaths.set(identityOf(path), `that --${name} writes`);
   }
 }
 

@@ -21,14 +21,14 @@ export interface ProgressState {
   /** The time since the current step began. */
   readonly currentMs: number;
   /** The description of the current step. */
-  readonly doing: string;
+  readonly description: string;
 }
 
 export class Progress {
   private readonly expectedMs: number[];
   private done = 0;
   private doneMs = 0;
-  private current: { readonly doing: string; readonly startMs: number } | null = null;
+  private current: { readonly description: string; readonly startMs: number } | null = null;
   private readonly redraw: Timer | null;
 
   constructor(
@@ -43,8 +43,8 @@ export class Progress {
   }
 
   /** Begins a step. */
-  begin(doing: string): void {
-    this.current = { doing, startMs: this.platform.clock.monotonicMs() };
+  begin(description: string): void {
+    this.current = { description, startMs: this.platform.clock.monotonicMs() };
     this.draw();
   }
 
@@ -69,7 +69,7 @@ export class Progress {
   private draw(): void {
     if (this.current === null) return;
     const { expectedMs, done, doneMs, currentMs } = this;
-    const line = progressLine({ expectedMs, done, doneMs, currentMs, doing: this.current.doing });
+    const line = progressLine({ expectedMs, done, doneMs, currentMs, description: this.current.description });
     this.terminal.writeError(bytesFromText(this.terminal.isOutputTerminal ? CLEAR_LINE + line : `${line}\n`));
   }
 }
@@ -78,15 +78,15 @@ export class Progress {
  * Formats the progress line. The finished steps show how much slower this machine is than expected. A step that takes longer than expected
  * counts as finished.
  */
-export function progressLine({ expectedMs, done, doneMs, currentMs, doing }: ProgressState): string {
+export function progressLine({ expectedMs, done, doneMs, currentMs, description }: ProgressState): string {
   const expectedDoneMs = sum(expectedMs.slice(0, done));
   const slowness = done === 0 ? 1 : doneMs / expectedDoneMs;
   const currentDoneMs = Math.min(expectedMs[done]!, currentMs / slowness);
   const totalMs = sum(expectedMs);
-  const leftMs = totalMs - expectedDoneMs - currentDoneMs;
-  const filled = Math.floor((1 - leftMs / totalMs) * BAR_WIDTH);
+  const remainingMs = totalMs - expectedDoneMs - currentDoneMs;
+  const filled = Math.floor((1 - remainingMs / totalMs) * BAR_WIDTH);
   const bar = '#'.repeat(filled) + '.'.repeat(BAR_WIDTH - filled);
-  return `[${bar}] ${done}/${expectedMs.length}  ${formatDuration(leftMs * slowness)} left  ${doing}`;
+  return `[${bar}] ${done}/${expectedMs.length}  ${formatDuration(remainingMs * slowness)} left  ${description}`;
 }
 
 function formatDuration(ms: number): string {

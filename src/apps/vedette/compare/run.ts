@@ -6,7 +6,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
 import { VolatileDisk } from '../../topologies/volatile-disk.js';
 import { budgetOf } from './budget.js';
-import { identityOf } from './figures.js';
+import { identityOf } from './column-statistics.js';
 import { programLoads } from './program/program-load.js';
 import { SCHEMA, type ColumnResults, type CompareResults, type TrialResult } from './results.js';
 import {

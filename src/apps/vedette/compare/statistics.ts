@@ -8,7 +8,7 @@ export function median(numbers: readonly number[]): number | null {
 }
 
 export function worst(numbers: readonly number[]): number | null {
-  return numbers.length === 0 ? null : numbers.reduce((greatest, each) => Math.max(greatest, each));
+  return numbers.length === 0 ? null : numbers.reduce((max, each) => Math.max(max, each));
 }
 
 export function sum(numbers: readonly number[]): number {

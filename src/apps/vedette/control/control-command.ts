@@ -147,10 +147,10 @@ function print(screen: Screen, result: Result): void {
   } = result;
   for (const { name, address, state, role } of members)
     screen.line(`${name.padEnd(10)}  ${address}  ${state.padEnd(7)}  ${role ?? ''}`.trimEnd());
-  for (const entry of timeline) screen.line(`${screen.timeOfDay(entry.timeMs)}  ${wordsOf(entry)}`);
+  for (const entry of timeline) screen.line(`${screen.timeOfDay(entry.timeMs)}  ${describeEntry(entry)}`);
 }
 
-function wordsOf(entry: TimelineEntry): string {
+function describeEntry(entry: TimelineEntry): string {
   if (entry.kind === 'sighting')
     return `${entry.observer.padEnd(10)}  ${entry.event} ${entry.detail}`.trimEnd();
   if (entry.kind === 'failover') return `${entry.member.padEnd(10)}  ${entry.event.kind}`;

@@ -4,7 +4,7 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { addLoginOptions } from '../login-flags.js';
 import { countFrom, millisecondsFrom } from '../option-values.js';
-import { addTlsOptions, useDefaultAuthority } from '../tls-flags.js';
+import { addTlsOptions, useDefaultCa } from '../tls-flags.js';
 import type { Step, MigrateFlags } from './migrate-flags.js';
 
 const WRITERS_STOPPED = ['--writers-stopped', 'all writers are stopped, so do not fence the source'] as const;
@@ -54,7 +54,7 @@ export function addMigrateCommands(
       )
       .option('--json', 'print JSON, one object per line; the last one is the result')
       .action(async () => {
-        useDefaultAuthority(command, platform);
+        useDefaultCa(command, platform);
         const { runStep } = await import('./steps.js');
         onStatus(await runStep(platform, terminal, step, command.opts<MigrateFlags>()));
       });

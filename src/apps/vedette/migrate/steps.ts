@@ -1,5 +1,5 @@
 /** Runs one step of `vedette migrate`, prints its result, and chooses the exit status. */
-import { withoutPasswords } from '../../../base/config/hidden-passwords.js';
+import { withoutPasswords } from '../../../base/config/password-redaction.js';
 import { decodeEscaping } from '../../../base/platform/escaped-bytes.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
@@ -16,7 +16,7 @@ import {
   type MigrationErrorCode,
 } from '../../../operations/migration/errors.js';
 import { MigrationFollower } from '../../../operations/migration/follow.js';
-import { SourceIdentity } from '../../../operations/migration/identity.js';
+import { SourceIdentity } from '../../../operations/migration/source-identity.js';
 import { Rollback, type Confirm, type RollbackOutcome } from '../../../operations/migration/rollback.js';
 import { copyByScan } from '../../../operations/migration/scan-copy.js';
 import { expectRoomToRead } from '../../../operations/migration/source/eviction-watch.js';
@@ -27,10 +27,10 @@ import { verify, type KeyName, type Verification } from '../../../operations/mig
 import { PasswordFileError } from '../../../base/config/password-file.js';
 import { isConfirmed } from '../confirmation.js';
 import { Screen } from '../screen.js';
-import { onAskedToEnd } from '../signals.js';
+import { onTerminationSignal } from '../signals.js';
 import type { MigrateFlags, Step } from './migrate-flags.js';
 import { checkLines, cutoverLines, eventPrinter, findingLine, verificationLines } from './output.js';
-import { openSource, openTarget, withRecordedSource } from './sides.js';
+import { openSource, openTarget, withRecordedSource } from './source-and-target.js';
 
 const FINDINGS_STATUS = 2;
 const STATUSES: Readonly<Record<MigrationErrorCode, number>> = {
@@ -218,7 +218,7 @@ async function follow(
   const blockers = isResumed ? null : await blockersOf(context, 'follow', replacesCopy);
   if (blockers !== null) return blockers;
   const ending = new AbortController();
-  const stopListening = onAskedToEnd(context.platform, () => ending.abort());
+  const stopListening = onTerminationSignal(context.platform, () => ending.abort());
   const outcome = await new MigrationFollower(context, { replacesCopy })
     .run(ending.signal)
     .finally(stopListening);
@@ -234,7 +234,7 @@ async function blockersOf(
   step: 'follow' | 'copy',
   replacesCopy: boolean,
 ): Promise<Result | null> {
-  const options = { sampleSize: QUICK_SAMPLE_KEYS, copiesAll: step === 'copy', replacesCopy };
+  const options = { sampleSize: QUICK_SAMPLE_KEYS, needsFullSync: step === 'copy', replacesCopy };
   const all = (await check(context, options)).findings;
   for (const { severity, text } of all)
     if (severity === 'warning' && text !== context.source.hints.gap)

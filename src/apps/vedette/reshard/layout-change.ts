@@ -2,7 +2,7 @@
  * Changes the layout of a group with `--shards`. The members start, move and remove servers, and this command moves the slots.
  * Each step is idempotent, so a second run continues an interrupted one.
  */
-import { blockedMoveOf, crowdedMachine } from '../../../member/decisions/capacity.js';
+import { blockedMoveOf, overcommitReason } from '../../../member/decisions/capacity.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
 import { zonesIn } from '../../../member/decisions/layout.js';
 import { finishedLayout, requestedLayout } from '../../../member/decisions/layout-requests.js';
@@ -18,7 +18,7 @@ import {
 } from '../../../member/model/layout.js';
 import { checkedList, shortName, type MemberName } from '../../../member/model/member-list.js';
 import { newestLayoutIn, type Report } from '../../../member/model/report.js';
-import { REPORT_EXPIRY_MS } from '../../../member/times.js';
+import { REPORT_EXPIRY_MS } from '../../../member/timeouts.js';
 import { counted, enumerated } from '../../../base/text/format.js';
 import {
   describeMove,
@@ -27,9 +27,9 @@ import {
   type ReshardContext,
   type ReshardRequest,
 } from './context.js';
-import { futureLimits } from './future-limits.js';
-import { goalsOfShards } from './goals.js';
-import { COPY_LIMIT_MS, NotYet, retry } from './retry.js';
+import { plannedMemoryLimits } from './planned-memory-limits.js';
+import { goalsOfShards } from './shard-goals.js';
+import { FULL_SYNC_TIMEOUT_MS, RetryableError, retry } from './retry.js';
 import type { ShardGoal, ShardState } from './shard-masters.js';
 import { neededBytesAfter, planMoves, shortagesAfter, type Move, type ShardLoad } from './slot-plan.js';
 import { memoryError, SlotReconciler } from './slot-reconciler.js';
@@ -84,10 +84,10 @@ export class LayoutChange {
       layoutIn([await context.commit('change-layout', subject)]),
     );
     // A shard that does not fit on its new machine yet moves there after its slots have left.
-    await retry(context, () => this.expectPlaced(), COPY_LIMIT_MS);
+    await retry(context, () => this.expectPlaced(), FULL_SYNC_TIMEOUT_MS);
     await this.reconciler.run();
-    const roomDueMs = context.platform.clock.monotonicMs() + REPORT_EXPIRY_MS;
-    await retry(context, () => this.expectPlaced(roomDueMs), COPY_LIMIT_MS);
+    const memoryDeadlineMs = context.platform.clock.monotonicMs() + REPORT_EXPIRY_MS;
+    await retry(context, () => this.expectPlaced(memoryDeadlineMs), FULL_SYNC_TIMEOUT_MS);
     await retry(context, () => this.expectAll(({ isDraining }) => isDraining !== true, 'being removed'));
     await retry(context, async () => {
       // Checks the memory again, because the next step lowers the limits and clients have written since the first check.
@@ -119,10 +119,10 @@ export class LayoutChange {
     const reports = await this.context.readReports();
     const layout = layoutIn(reports);
     const groupView = GroupView.of(reports);
-    if (groupView === null) throw new NotYet('the group has not formed yet');
+    if (groupView === null) throw new RetryableError('the group has not formed yet');
     const { committed } = this;
     if (committed !== null && layout.version < committed.version)
-      throw new NotYet('the members that answer do not have the new layout');
+      throw new RetryableError('the members that answer do not have the new layout');
     if (committed !== null && outlineOf(layout) !== outlineOf(committed))
       throw new ServeError('REFUSED', 'stopped, because the layout was changed again meanwhile');
     return { reports, groupView, layout };
@@ -135,14 +135,14 @@ export class LayoutChange {
   /** @throws RetryableError; ServeError if the data would not fit in the desired layout */
   private async checkedMoves(desired: ShardedLayout): Promise<Move[]> {
     const { groupView, layout } = await this.observe();
-    const limits = futureLimits(groupView, finishedLayout(desired));
+    const limits = plannedMemoryLimits(groupView, finishedLayout(desired));
     const shards = await this.reconciler.readFitting((present) => {
       const loads = loadsIn(desired, present);
       return shortagesAfter(loads, planMoves(loads), limits);
     });
     const loads = loadsIn(desired, shards);
     const moves = planMoves(loads);
-    const crowded = crowdedMachine(groupView, layout, desired, (number) => {
+    const crowded = overcommitReason(groupView, layout, desired, (number) => {
       const load = loads[desired.shards.findIndex((shard) => shard.number === number)];
       return neededBytesAfter(load, moves, limits.get(load.name)?.limitBytes ?? load.limitBytes);
     });
@@ -155,20 +155,20 @@ export class LayoutChange {
    * @param memoryDeadlineMs after this time, a shard that waits for memory is an error. Without a deadline such a shard is not awaited.
    * @throws RetryableError, ServeError
    */
-  private async expectPlaced(roomDueMs?: number): Promise<void> {
+  private async expectPlaced(memoryDeadlineMs?: number): Promise<void> {
     const { groupView } = await this.observe();
     const blocked = groupView.shards.flatMap((shard) => blockedMoveOf(groupView, shard) ?? []);
-    if (blocked.length > 0 && this.context.platform.clock.monotonicMs() >= (roomDueMs ?? Infinity))
+    if (blocked.length > 0 && this.context.platform.clock.monotonicMs() >= (memoryDeadlineMs ?? Infinity))
       throw memoryError(
         blocked.map(
           ({ named, machine, shortage }) =>
             `${shardName(named)} cannot move to ${shortName(machine)}: ${shortage}`,
         ),
       );
-    const isExcused = (shard: NamedShard): boolean =>
-      roomDueMs === undefined && blocked.some(({ named }) => isSameShard(named, shard));
+    const mayWait = (shard: NamedShard): boolean =>
+      memoryDeadlineMs === undefined && blocked.some(({ named }) => isSameShard(named, shard));
     await this.expectAll(
-      (shard) => shard.isDraining === true || isPlaced(shard) || isExcused(shard),
+      (shard) => shard.isDraining === true || isPlaced(shard) || mayWait(shard),
       'moving to other machines',
     );
   }
@@ -176,13 +176,13 @@ export class LayoutChange {
   private async expectAll(isDone: (shard: NamedShard) => boolean, activity: string): Promise<void> {
     const late = (await this.observe()).layout.shards.filter((shard) => !isDone(shard));
     if (late.length > 0)
-      throw new NotYet(`the servers of ${enumerated(late.map(shardName))} are ${activity}`);
+      throw new RetryableError(`the servers of ${enumerated(late.map(shardName))} are ${activity}`);
   }
 }
 
 function layoutIn(reports: readonly Report[]): ShardedLayout {
   const layout = newestLayoutIn(reports);
-  if (layout === null) throw new NotYet('the group has not formed yet');
+  if (layout === null) throw new RetryableError('the group has not formed yet');
   return layout;
 }
 

@@ -14,13 +14,13 @@ import {
 import type { Report } from '../../../member/model/report.js';
 import { ClusterCommandLine } from '../../vedette-cli/cluster/command-line.js';
 import { runClusterManager } from '../../vedette-cli/cluster/program.js';
-import type { MemberAccess } from '../serve/member-access.js';
+import type { MemberClient } from '../serve/member-client.js';
 import { namesKnownTo } from '../../../member/model/known-members.js';
 import { rebalanceCluster } from './cluster-rebalance.js';
 import type { ReshardContext, RolloutPhase } from './context.js';
-import { expectRolledOut } from './goals.js';
+import { expectRolledOut } from './shard-goals.js';
 import { LayoutChange } from './layout-change.js';
-import { COPY_LIMIT_MS, NotYet, retry } from './retry.js';
+import { FULL_SYNC_TIMEOUT_MS, RetryableError, retry } from './retry.js';
 import { ShardMasters, type ShardGoal } from './shard-masters.js';
 
 export interface ReshardFlags {
@@ -42,7 +42,7 @@ export function removesMembers(disk: Disk, formerFile: string, future: string): 
 
 /** @throws ServeError */
 export async function reshard(
-  access: MemberAccess,
+  access: MemberClient,
   terminal: Terminal,
   member: MemberName,
   flags: ReshardFlags,
@@ -55,17 +55,19 @@ export async function reshard(
   if (members === undefined && phase !== undefined)
     throw new ServeError('BAD_SETTING', '--only needs --members');
   const request = { shardCount, members, phase, isDryRun: flags.dryRun === true };
-  const session = new Session(access, terminal, [member, ...(members ?? [])]);
+  const session = new ReshardSession(access, terminal, [member, ...(members ?? [])]);
   try {
     if (phase === 'after')
       await retry(
         session,
         async () => expectRolledOut(await session.readReports(), members ?? []),
-        COPY_LIMIT_MS,
+        FULL_SYNC_TIMEOUT_MS,
       );
     // Outside a rollout a wrong address fails immediately.
     const [{ list, name }] =
-      phase === undefined ? [await access.ask(member)] : await retry(session, () => session.readReports());
+      phase === undefined
+        ? [await access.fetchReport(member)]
+        : await retry(session, () => session.readReports());
     if (isSharded(list)) return await new LayoutChange(session, request).run();
     if (!list.isCluster)
       throw new ServeError(
@@ -85,13 +87,13 @@ export async function reshard(
 }
 
 /** Talks to whichever member responds, because any member may fail or restart during a resharding. */
-class Session implements ReshardContext {
-  readonly platform: MemberAccess['machine'];
+class ReshardSession implements ReshardContext {
+  readonly platform: MemberClient['machine'];
   readonly masters: ShardMasters;
   private silent: readonly MemberName[] = [];
 
   constructor(
-    private readonly access: MemberAccess,
+    private readonly access: MemberClient,
     private readonly terminal: Terminal,
     /** The members, with those that responded most recently first. */
     private names: readonly MemberName[],
@@ -107,7 +109,7 @@ class Session implements ReshardContext {
   async readReports(): Promise<readonly Report[]> {
     for (const name of this.names) {
       try {
-        const reports = await this.access.askAll(name, this.silent);
+        const reports = await this.access.fetchAllReports(name, this.silent);
         const known = namesKnownTo(reports[0]);
         const missing = known.filter((other) => !reports.some((report) => report.name === other));
         // If most members are missing from the report, the reporting member may be the one that is cut off.
@@ -118,7 +120,7 @@ class Session implements ReshardContext {
         if (!(error instanceof ServeError && error.code === 'NO_ANSWER')) throw error;
       }
     }
-    throw new NotYet('no member answers');
+    throw new RetryableError('no member answers');
   }
 
   async commit(command: 'change-layout' | 'finish-layout', subject?: string): Promise<Report> {
@@ -128,14 +130,14 @@ class Session implements ReshardContext {
       return (await this.access.request(name, command, subject)).report;
     } catch (error) {
       // The request and the password have been checked, so the error is caused by the current state of the members.
-      throw error instanceof ServeError ? new NotYet(error.message) : error;
+      throw error instanceof ServeError ? new RetryableError(error.message) : error;
     }
   }
 
   async closeOpenSlots({ name, master }: ShardGoal): Promise<void> {
     const line = new ClusterCommandLine();
     line.subcommand = 'fix';
-    line.words = [formatAddress(master)];
+    line.subcommandArgs = [formatAddress(master)];
     const status = await runClusterManager(
       this.platform,
       this.terminal,
@@ -143,6 +145,6 @@ class Session implements ReshardContext {
       { ...this.access.credentials },
       null,
     );
-    if (status !== 0) throw new NotYet(`the open slots of ${name} could not be closed`);
+    if (status !== 0) throw new RetryableError(`the open slots of ${name} could not be closed`);
   }
 }

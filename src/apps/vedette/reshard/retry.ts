@@ -5,12 +5,12 @@ import { ServeError } from '../../../member/model/errors.js';
 
 const RETRY_MS = 500;
 /** The default timeout of a step: enough for a failover, and for new servers to form a shard. */
-export const STEP_LIMIT_MS = 120_000;
+export const STEP_TIMEOUT_MS = 120_000;
 /** The timeout of steps in which servers load or resynchronize all their data. */
-export const COPY_LIMIT_MS = 3_600_000;
+export const FULL_SYNC_TIMEOUT_MS = 3_600_000;
 
 /** A step cannot succeed yet, and is retried. The message is a clause that can follow the word "because". */
-export class NotYet extends Error {
+export class RetryableError extends Error {
   override readonly name = 'NotYet';
 }
 
@@ -23,7 +23,7 @@ export interface RetryContext {
 export async function retry<Result>(
   context: RetryContext,
   step: () => Promise<Result>,
-  limitMs = STEP_LIMIT_MS,
+  limitMs = STEP_TIMEOUT_MS,
 ): Promise<Result> {
   const { clock, timers } = context.platform;
   let endMs: number | null = null;
@@ -31,7 +31,7 @@ export async function retry<Result>(
     try {
       return await step();
     } catch (error) {
-      if (!(error instanceof NotYet)) throw error;
+      if (!(error instanceof RetryableError)) throw error;
       const { message } = error;
       endMs ??= clock.monotonicMs() + limitMs;
       if (clock.monotonicMs() > endMs)

@@ -11,7 +11,7 @@ import { ReplyError, type Reply } from '../../../client/reply.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { parseSlotExports, type SlotExportEntry } from '../../vedette-cli/cluster/slot-exports.js';
-import { NotYet } from './retry.js';
+import { RetryableError } from './retry.js';
 import type { ShardLoad } from './slot-plan.js';
 
 const TIMEOUT_MS = 5000;
@@ -37,15 +37,15 @@ export class ShardMasters {
   ) {}
 
   /** @throws RetryableError, ServeError */
-  async call({ name, master }: ShardGoal, words: readonly string[]): Promise<Reply> {
+  async call({ name, master }: ShardGoal, args: readonly string[]): Promise<Reply> {
     const reply = await new Promise<Reply | Error>((resolve) =>
-      this.connectionTo(master).ask(words, (error, answer) => resolve(error ?? answer)),
+      this.connectionTo(master).ask(args, (error, response) => resolve(error ?? response)),
     );
     if (!isError(reply)) return reply;
     const isRefusal = reply instanceof ReplyError;
-    const outcome = isRefusal ? `refuses ${words.slice(0, 2).join(' ')}` : 'does not answer';
+    const outcome = isRefusal ? `refuses ${args.slice(0, 2).join(' ')}` : 'does not answer';
     const text = `the master of ${name} ${outcome}: ${reasonOf(reply)}`;
-    throw isRefusal && DENIALS.has(reply.code) ? new ServeError('REFUSED', text) : new NotYet(text);
+    throw isRefusal && DENIALS.has(reply.code) ? new ServeError('REFUSED', text) : new RetryableError(text);
   }
 
   /** The shard's outgoing slot migrations, the latest first. @throws RetryableError, ServeError */
@@ -58,7 +58,7 @@ export class ShardMasters {
     const shards = await Promise.all(goals.map((goal) => this.readShard(goal)));
     const claims = shards.flatMap(({ slotBytes }) => [...slotBytes.keys()]);
     if (claims.length !== SLOT_COUNT || SlotSet.of(claims).size !== SLOT_COUNT)
-      throw new NotYet('the shards do not agree on the owners of all slots');
+      throw new RetryableError('the shards do not agree on the owners of all slots');
     return shards;
   }
 
@@ -73,7 +73,7 @@ export class ShardMasters {
       this.call(goal, ['CLUSTER', 'SLOT-STATS', 'SLOTSRANGE', '0', String(SLOT_COUNT - 1)]),
     ]);
     const myself = parseClusterNodes(String(nodes)).find(({ flags }) => flags.has('myself'));
-    if (myself?.masterId !== null) throw new NotYet(`${goal.name} is changing its master`);
+    if (myself?.masterId !== null) throw new RetryableError(`${goal.name} is changing its master`);
     const { dataBytes, ...memory } = memoryIn(infoFields(info));
     const keyCounts = keyCountsIn(statistics);
     // Servers count keys by slot, but not bytes. The target's own check covers an estimate that is too low.

@@ -7,7 +7,7 @@ import { derivedBacklogBytes } from '../../../replication/backlog-size.js';
 const BATCH_SLOTS = 1024;
 const BATCH_BYTES = 128 * 1024 * 1024;
 /** The default threshold of `--cluster rebalance`. */
-const TOLERATED_SHARE = 0.02;
+const REBALANCE_THRESHOLD = 0.02;
 
 export interface ShardLoad {
   readonly name: string;
@@ -28,13 +28,13 @@ export interface Move<Shard extends ShardLoad = ShardLoad> {
   readonly slots: readonly number[];
 }
 
-export interface FutureLimit {
+export interface PlannedMemoryLimit {
   readonly limitBytes: number;
   /** The machine that imposes this limit. */
   readonly machine?: string;
 }
 
-export interface Shortage extends FutureLimit {
+export interface Shortage extends PlannedMemoryLimit {
   readonly name: string;
   readonly neededBytes: number;
 }
@@ -60,7 +60,7 @@ export function planMoves<Shard extends ShardLoad>(shards: readonly Shard[]): Mo
 export function isNearlyEven(shards: readonly ShardLoad[]): boolean {
   const share = SLOT_COUNT / shards.filter(({ isDraining }) => !isDraining).length;
   return shards.every(({ isDraining, slotBytes: { size } }) =>
-    isDraining ? size === 0 : Math.abs(size - share) <= TOLERATED_SHARE * share,
+    isDraining ? size === 0 : Math.abs(size - share) <= REBALANCE_THRESHOLD * share,
   );
 }
 
@@ -92,10 +92,10 @@ export function slotCountOf(moves: readonly Move[]): number {
 export function shortagesAfter(
   shards: readonly ShardLoad[],
   moves: readonly Move[],
-  limits?: ReadonlyMap<string, FutureLimit>,
+  limits?: ReadonlyMap<string, PlannedMemoryLimit>,
 ): Shortage[] {
   return shards.flatMap((shard) => {
-    const { limitBytes, machine }: FutureLimit = limits?.get(shard.name) ?? shard;
+    const { limitBytes, machine }: PlannedMemoryLimit = limits?.get(shard.name) ?? shard;
     const neededBytes = neededBytesAfter(shard, moves, limitBytes);
     const gains = moves.some((move) => move.target === shard && bytesOf(move) > 0);
     const isAffected = !shard.isDraining && (gains || limitBytes < EQUAL_LIMIT_SHARE * shard.limitBytes);

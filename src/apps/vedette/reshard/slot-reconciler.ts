@@ -8,7 +8,7 @@ import { ServeError } from '../../../member/model/errors.js';
 import { counted, formatBytes } from '../../../base/text/format.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { isRunning, lacksMemory, type SlotExportEntry } from '../../vedette-cli/cluster/slot-exports.js';
-import { NotYet, retry, type RetryContext } from './retry.js';
+import { RetryableError, retry, type RetryContext } from './retry.js';
 import type { ShardGoal, ShardMasters, ShardState } from './shard-masters.js';
 import {
   nextBatches,
@@ -66,9 +66,9 @@ export class SlotReconciler {
   async run(): Promise<boolean> {
     const { context } = this;
     let [totalSlots, printedSlots] = [0, 0];
-    const onPlan = (leftSlots: number): void => {
-      totalSlots = Math.max(totalSlots, leftSlots);
-      const doneSlots = totalSlots - leftSlots;
+    const onPlan = (remainingSlots: number): void => {
+      totalSlots = Math.max(totalSlots, remainingSlots);
+      const doneSlots = totalSlots - remainingSlots;
       if (doneSlots === printedSlots) return;
       printedSlots = doneSlots;
       context.print(
@@ -84,13 +84,13 @@ export class SlotReconciler {
   }
 
   /** Resolves to whether slots had to move. */
-  private async round(onPlan: (leftSlots: number) => void): Promise<boolean> {
+  private async round(onPlan: (remainingSlots: number) => void): Promise<boolean> {
     // Clients keep writing, so each round checks the memory again.
     const shards = await this.readFitting((all) => shortagesAfter(all, nextBatches(planMoves(all))));
     const open = shards.find(({ hasOpenSlots }) => hasOpenSlots);
     if (open !== undefined) {
       await this.context.closeOpenSlots(open);
-      throw new NotYet(`${open.name} had slots that an earlier move left open`);
+      throw new RetryableError(`${open.name} had slots that an earlier move left open`);
     }
     const moves = planMoves(shards);
     onPlan(slotCountOf(moves));
@@ -124,10 +124,10 @@ export class SlotReconciler {
     ]);
     const latest = (await this.finishedExports(source)).at(0);
     const subject = `a move from ${source.name} to ${target.name}`;
-    if (latest === undefined) throw new NotYet(`a restart has interrupted ${subject}`);
+    if (latest === undefined) throw new RetryableError(`a restart has interrupted ${subject}`);
     if (lacksMemory(latest)) throw memoryError([`${subject} was undone, because ${latest.message}`]);
     if (latest.state === 'cancelled') throw new ServeError('REFUSED', `${subject} was ${latest.message}`);
-    if (latest.state !== 'success') throw new NotYet(`${subject} has failed: ${latest.message}`);
+    if (latest.state !== 'success') throw new RetryableError(`${subject} has failed: ${latest.message}`);
     this.movedSlots += slots.length;
   }
 
@@ -142,7 +142,7 @@ export class SlotReconciler {
         entries.some(({ state }) => state === 'failover-granted') &&
         ++grantedPolls * POLL_MS > GRANT_WAIT_MS
       )
-        throw new NotYet(`${shard.name} does not know the outcome of its last move`);
+        throw new RetryableError(`${shard.name} does not know the outcome of its last move`);
     }
   }
 }
@@ -150,7 +150,7 @@ export class SlotReconciler {
 /** Waits for all steps, so that none overlaps the next attempt. A non-retryable error takes precedence. */
 async function settleAll(steps: readonly Promise<unknown>[]): Promise<void> {
   for (const outcome of await Promise.allSettled(steps))
-    if (outcome.status === 'rejected' && !(outcome.reason instanceof NotYet)) throw outcome.reason;
+    if (outcome.status === 'rejected' && !(outcome.reason instanceof RetryableError)) throw outcome.reason;
   await Promise.all(steps);
 }
 

@@ -10,12 +10,12 @@ import type { MemberName } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import type { Screen } from '../screen.js';
-import type { MemberAccess } from './member-access.js';
+import type { MemberClient } from './member-client.js';
 import { untilReport } from './admin-commands.js';
 
 /** @throws ServeError */
 export async function changes(
-  access: MemberAccess,
+  access: MemberClient,
   screen: Screen,
   member: MemberName,
   { revert, revertUser }: { readonly revert?: string; readonly revertUser?: string },
@@ -45,27 +45,32 @@ function mayLackChanges({ access, list, reachedRuns }: Report): boolean {
 }
 
 /** @throws ServeError */
-export async function rotateSecret(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
+export async function rotateSecret(access: MemberClient, screen: Screen, member: MemberName): Promise<void> {
   await beginRotation(access, member);
   await untilReport(
     access,
     member,
-    ({ access: own }) => own?.isChangingSecret === false && own.appliedKeyring === own.keyring,
+    ({ access: localReport }) =>
+      localReport?.isChangingSecret === false && localReport.appliedKeyring === localReport.keyring,
   );
   screen.line("Rotated the members' secret. The previous one is no longer accepted.");
 }
 
 /** A running rotation does not replace this one, because its new secret may have leaked already. @throws ServeError */
-async function beginRotation(access: MemberAccess, member: MemberName): Promise<void> {
+async function beginRotation(access: MemberClient, member: MemberName): Promise<void> {
   for (;;) {
-    const before = await untilReport(access, member, ({ access: own }) => own?.isChangingSecret === false);
+    const before = await untilReport(
+      access,
+      member,
+      ({ access: localReport }) => localReport?.isChangingSecret === false,
+    );
     try {
-      await access.ask(member, 'rotate-secret');
+      await access.fetchReport(member, 'rotate-secret');
       return;
     } catch (error) {
       if (!(error instanceof ServeError) || error.code !== 'REFUSED') throw error;
       // The group may have begun another rotation between the report and the command.
-      if ((await access.ask(member)).access?.keyring === before.access?.keyring) throw error;
+      if ((await access.fetchReport(member)).access?.keyring === before.access?.keyring) throw error;
     }
   }
 }

@@ -5,15 +5,15 @@ import { ServeError } from '../../../member/model/errors.js';
 import type { MemberName } from '../../../member/model/member-list.js';
 import { noteTextsOf, type Report } from '../../../member/model/report.js';
 import type { Screen } from '../screen.js';
-import type { MemberAccess } from './member-access.js';
+import type { MemberClient } from './member-client.js';
 
 const CHECK_MS = 200;
 /** A long timeout, because the other members have to resynchronize first. */
 const LIMIT_MS = 600_000;
 
 /** @throws ServeError */
-export async function separate(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
-  await access.ask(member, 'separate');
+export async function separate(access: MemberClient, screen: Screen, member: MemberName): Promise<void> {
+  await access.fetchReport(member, 'separate');
   const { list } = await untilReport(access, member, ({ phase }) => phase === 'running');
   screen.line(
     `${list.names.join(', ')} ${list.names.length === 1 ? 'is' : 'are'} a separate group now. \`vedette status ${member}\` shows whether it is available, or what it is waiting for.`,
@@ -21,8 +21,8 @@ export async function separate(access: MemberAccess, screen: Screen, member: Mem
 }
 
 /** @throws ServeError */
-export async function startEmpty(access: MemberAccess, screen: Screen, member: MemberName): Promise<void> {
-  await access.ask(member, 'start-empty');
+export async function startEmpty(access: MemberClient, screen: Screen, member: MemberName): Promise<void> {
+  await access.fetchReport(member, 'start-empty');
   const { group, identity } = await untilReport(access, member, ({ isReady }) => isReady);
   screen.line(
     isWithheld(group, identity)
@@ -33,14 +33,14 @@ export async function startEmpty(access: MemberAccess, screen: Screen, member: M
 
 /** @throws ServeError */
 export async function untilReport(
-  access: MemberAccess,
+  access: MemberClient,
   member: MemberName,
   holds: (report: Report) => boolean,
 ): Promise<Report> {
   const { clock, timers } = access.machine;
   const endMs = clock.monotonicMs() + LIMIT_MS;
   for (;;) {
-    const report = await access.ask(member);
+    const report = await access.fetchReport(member);
     if (holds(report)) return report;
     if (clock.monotonicMs() > endMs)
       throw new ServeError(

@@ -1,17 +1,17 @@
 /** Notifies a member without data whether its backup location already holds backups (member/decisions/empty-start.ts). */
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { Member } from '../../../member/member.js';
-import { isWithheld, type Sign } from '../../../member/model/dataset.js';
+import { isWithheld, type DataEvidence } from '../../../member/model/dataset.js';
 import { hasData } from '../../../member/model/report.js';
 import { BackupError } from '../../../operations/backup/errors.js';
 import { datasetsIn, type ArchivedDataset } from '../../../operations/backup/listing/datasets.js';
-import { formatMoment } from '../../../operations/backup/listing/overview.js';
-import type { Place } from '../../../operations/backup/place.js';
+import { formatRestorePoint } from '../../../operations/backup/listing/overview.js';
+import type { BackupLocation } from '../../../operations/backup/backup-location.js';
 import { counted } from '../../../base/text/format.js';
 import { originOf, shortId } from '../../../replication/dataset/identity.js';
 
 /** If the backup location does not respond within this time, the group forms anyway, so that an operator can decide. */
-const FIRST_ANSWER_MS = 15_000;
+const FIRST_RESPONSE_TIMEOUT_MS = 15_000;
 const RETRY_MS = 3000;
 
 export class EarlierBackups {
@@ -20,18 +20,22 @@ export class EarlierBackups {
 
   constructor(
     private readonly timers: Platform['timers'],
-    private readonly place: Place,
+    private readonly location: BackupLocation,
     private readonly member: Member,
   ) {
     if (member.isUndecided)
-      member.noteBackupSign(this.sign('unread', `The backup location ${place.description} is being read.`));
+      member.setBackupEvidence(
+        this.evidence('unread', `The backup location ${location.description} is being read.`),
+      );
   }
 
   /** Called after each reconciliation of the member. */
   reconcile(): void {
     if (this.state !== 'idle' || !this.isNeeded) return;
     this.state = 'reading';
-    this.timer = this.timers.after(FIRST_ANSWER_MS, () => this.noteFailure('It does not answer.'));
+    this.timer = this.timers.after(FIRST_RESPONSE_TIMEOUT_MS, () =>
+      this.recordFailure('It does not answer.'),
+    );
     void this.read();
   }
 
@@ -54,14 +58,14 @@ export class EarlierBackups {
 
   private async read(): Promise<void> {
     try {
-      const latest = (await datasetsIn(this.place)).at(0);
+      const latest = (await datasetsIn(this.location)).at(0);
       if (this.state === 'done') return;
       this.stop();
-      this.member.noteBackupSign(latest === undefined ? null : this.signOf(latest));
+      this.member.setBackupEvidence(latest === undefined ? null : this.evidenceOf(latest));
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       if (this.state === 'done') return;
-      this.noteFailure(error.message);
+      this.recordFailure(error.message);
       this.timer?.cancel();
       this.timer = this.timers.after(RETRY_MS, () => {
         this.state = 'idle';
@@ -70,19 +74,19 @@ export class EarlierBackups {
     }
   }
 
-  private noteFailure(problem: string): void {
-    const text = `The backup location ${this.place.description} may have data, but cannot be read. ${problem}`;
-    this.member.noteBackupSign(this.sign('unreadable', text));
+  private recordFailure(problem: string): void {
+    const text = `The backup location ${this.location.description} may have data, but cannot be read. ${problem}`;
+    this.member.setBackupEvidence(this.evidence('unreadable', text));
   }
 
-  private signOf({ identity: { label }, keyCount, lastMs }: ArchivedDataset): Sign {
+  private evidenceOf({ identity: { label }, keyCount, lastMs }: ArchivedDataset): DataEvidence {
     const keys = keyCount === null ? 'data' : counted(keyCount, 'key');
     const subject = label === null ? keys : `${keys} of dataset ${shortId(label.id)}`;
-    const text = `The backup location ${this.place.description} has ${subject}, as of ${formatMoment(lastMs)}.`;
-    return { origin: label === null ? undefined : originOf(label), ...this.sign('backup', text) };
+    const text = `The backup location ${this.location.description} has ${subject}, as of ${formatRestorePoint(lastMs)}.`;
+    return { origin: label === null ? undefined : originOf(label), ...this.evidence('backup', text) };
   }
 
-  private sign(kind: Sign['kind'], text: string): Sign {
-    return { kind, text, location: this.place.description };
+  private evidence(kind: DataEvidence['kind'], text: string): DataEvidence {
+    return { kind, text, location: this.location.description };
   }
 }

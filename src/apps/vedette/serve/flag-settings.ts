@@ -40,7 +40,7 @@ import type {
   MemberSettings,
   OperatorConfig,
 } from '../../../member/model/settings.js';
-import { DEFAULT_BUSY_TIMEOUT_MS, DEFAULT_DOWN_AFTER_MS } from '../../../member/times.js';
+import { DEFAULT_BUSY_TIMEOUT_MS, DEFAULT_DOWN_AFTER_MS } from '../../../member/timeouts.js';
 import { listenTlsFor } from '../listen-tls.js';
 import { proxySettings } from '../proxy-flags.js';
 import type { ServeFlags } from './serve-flags.js';
@@ -177,7 +177,7 @@ export function memberSettings(
   const budget = memoryBudget(shareBytes, serverCount);
   return {
     ...access,
-    presentList:
+    currentList:
       flags.membersFile === undefined
         ? undefined
         : watchMembersFile(
@@ -204,11 +204,11 @@ export function memberSettings(
     totalMemoryBytes: Math.max(0, Math.floor(shareBytes)),
     memoryBudgetBytes: flags.maxmemory ?? budget.dataBytes,
     bufferBytes: budget.bufferBytes,
-    isBudgetGiven: flags.maxmemory !== undefined,
+    hasMaxmemoryFlag: flags.maxmemory !== undefined,
     tlsFiles:
       cert === undefined || certKey === undefined || cacert === undefined
         ? null
-        : { certificate: absolute(cert), key: absolute(certKey), authority: absolute(cacert) },
+        : { certificate: absolute(cert), key: absolute(certKey), caCertificate: absolute(cacert) },
     config: operatorConfig(platform, flags.config === undefined ? null : absolute(flags.config), flags),
     logLevel: flags.loglevel,
     logFormat: flags.logFormat,
@@ -237,7 +237,7 @@ function operatorConfig(platform: Platform, path: string | null, flags: ServeFla
     );
   }
   checkLines(lines, path);
-  const limit = lines.places.get('maxmemory');
+  const limit = lines.locations.get('maxmemory');
   if (limit !== undefined && flags.maxmemory !== undefined)
     refuse(`${path}, line ${limit.lineNumber}: --maxmemory sets maxmemory too. Remove one of the two.`);
   const { values } = config;
@@ -245,32 +245,32 @@ function operatorConfig(platform: Platform, path: string | null, flags: ServeFla
   return {
     path,
     snapshotFile: textFromBytes(values.dbfilename),
-    oldLogFile: logName,
+    legacyAofFile: logName,
     manifestFile: join(textFromBytes(values.appenddirname), `${logName}.manifest`),
     memoryBudgetBytes: limit === undefined ? undefined : values.maxmemory,
     hasUsers: lines.users.length > 0,
-    hasOutputLimits: lines.places.has('client-output-buffer-limit'),
-    hasBacklogSize: lines.places.has('repl-backlog-size'),
+    hasOutputLimits: lines.locations.has('client-output-buffer-limit'),
+    hasBacklogSize: lines.locations.has('repl-backlog-size'),
   };
 }
 
-function checkLines({ places, users, renamedCommands }: LoadedLines, path: string | null): void {
+function checkLines({ locations, users, renamedCommands }: LoadedLines, path: string | null): void {
   const problems = [
-    ...[...places].flatMap(([name, line]) =>
+    ...[...locations].flatMap(([name, line]) =>
       name in RESERVED_DIRECTIVES
         ? [{ line, text: `the member sets ${name} itself; see ${RESERVED_DIRECTIVES[name]}` }]
         : [],
     ),
     ...users.flatMap((line) =>
-      /^(default$|vedette-)/.test(line.words[1])
-        ? [{ line, text: `the user ${line.words[1]} is reserved, and managed by vedette serve` }]
+      /^(default$|vedette-)/.test(line.args[1])
+        ? [{ line, text: `the user ${line.args[1]} is reserved, and managed by vedette serve` }]
         : [],
     ),
     ...renamedCommands.flatMap((line) =>
       /^(acl|auth|client|cluster|config|exec|failover|info|multi|ping|psync|publish|replconf|replicaof|role|slaveof|subscribe)$/i.test(
-        line.words[1],
+        line.args[1],
       )
-        ? [{ line, text: `the members need ${line.words[1]}. Deny it to clients with a \`user\` line` }]
+        ? [{ line, text: `the members need ${line.args[1]}. Deny it to clients with a \`user\` line` }]
         : [],
     ),
   ];

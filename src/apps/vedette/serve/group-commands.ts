@@ -7,13 +7,13 @@ import type { MemberName } from '../../../member/model/member-list.js';
 import { addLoginOptions } from '../login-flags.js';
 import { addAddressOptions, membersOf } from '../address-flags.js';
 import { isConfirmed } from '../confirmation.js';
-import { givenAddresses } from '../given-address.js';
+import { parseAddressArguments } from '../address-argument.js';
 import { Screen } from '../screen.js';
 import { addTlsOptions, type TlsFlags } from '../tls-flags.js';
-import type { MemberAccess } from './member-access.js';
+import type { MemberClient } from './member-client.js';
 import { countFrom } from '../option-values.js';
 import type { ReshardFlags } from '../reshard/reshard.js';
-import { orderWords } from '../target-flags.js';
+import { adminCommandArgs } from '../target-flags.js';
 
 const DRY_RUN_HELP = 'only show the moves, and check that the data would fit in memory';
 
@@ -26,7 +26,7 @@ interface GroupFlags extends LoginFlags, TlsFlags, ReshardFlags {
 }
 
 interface Recipient {
-  readonly access: MemberAccess;
+  readonly access: MemberClient;
   readonly member: MemberName;
 }
 
@@ -49,8 +49,8 @@ export function addGroupCommands(
     ).action(async (_member: unknown, flags: GroupFlags, command: Command) => {
       const names = membersOf(command);
       if (names.length === 0) command.error('error: a member or VEDETTE_MEMBERS must be given');
-      const { MemberAccess } = await import('./member-access.js');
-      await run(() => recipientAmong(new MemberAccess(platform, flags), names), flags, command);
+      const { MemberClient } = await import('./member-client.js');
+      await run(() => recipientAmong(new MemberClient(platform, flags), names), flags, command);
     });
 
   add('changes', 'list or revert runtime changes to users and settings', async (connect, flags) => {
@@ -82,10 +82,10 @@ export function addGroupCommands(
         command.error('error: name the one member whose data are to be kept');
       const { acceptLoss } = await import('../accept-loss/accept-loss.js');
       const { access, member } = await connect();
-      const asks = terminal.isInputTerminal && flags.yes !== true;
+      const shouldPrompt = terminal.isInputTerminal && flags.yes !== true;
       await acceptLoss(access, screen, member, {
         isDryRun: flags.dryRun,
-        confirm: asks ? () => isConfirmed(terminal) : undefined,
+        confirm: shouldPrompt ? () => isConfirmed(terminal) : undefined,
       });
     },
   )
@@ -103,7 +103,7 @@ export function addGroupCommands(
           access,
           new Screen(terminal, platform, flags.json ?? false),
           member,
-          orderWords(platform, flags),
+          adminCommandArgs(platform, flags),
         ),
       );
     },
@@ -123,7 +123,7 @@ export function addGroupCommands(
         command.error('error: name the one member whose data are to be replaced');
       const { resync } = await import('../verify/resync.js');
       const { access, member } = await connect();
-      onStatus(await resync(access, screen, member, orderWords(platform, flags)));
+      onStatus(await resync(access, screen, member, adminCommandArgs(platform, flags)));
     },
   );
 
@@ -149,7 +149,7 @@ export function addGroupCommands(
 
   add('adopt-sidecars', 'let sidecars that have served another group serve this one', async (connect) => {
     const { access, member } = await connect();
-    await access.ask(member, 'adopt-sidecars');
+    await access.fetchReport(member, 'adopt-sidecars');
     screen.line('The waiting sidecars serve this group now.');
   });
 
@@ -205,7 +205,7 @@ export function addGroupCommands(
 }
 
 function memberList(text: string): string {
-  return givenAddresses(text)
+  return parseAddressArguments(text)
     .map(({ address }) => address)
     .join(',');
 }
@@ -213,8 +213,8 @@ function memberList(text: string): string {
 /**
  * Chooses the first member that responds. If none does, the admin command goes to the first name, and fails or waits with its own error.
  */
-async function recipientAmong(access: MemberAccess, names: readonly MemberName[]): Promise<Recipient> {
+async function recipientAmong(access: MemberClient, names: readonly MemberName[]): Promise<Recipient> {
   if (names.length === 1) return { access, member: names[0] };
-  const answers = names.map((name) => access.ask(name).then(() => name));
-  return { access, member: await Promise.any(answers).catch(() => names[0]) };
+  const responses = names.map((name) => access.fetchReport(name).then(() => name));
+  return { access, member: await Promise.any(responses).catch(() => names[0]) };
 }

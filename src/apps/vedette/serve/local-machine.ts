@@ -4,11 +4,11 @@ import type { Network, Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { shardName, type ShardId } from '../../../member/model/layout.js';
-import type { Machine, PartKind, RunningProcess } from '../../../member/model/settings.js';
+import type { Machine, ComponentKind, RunningProcess } from '../../../member/model/settings.js';
 import { ProcessGuard } from '../../topologies/process-guard.js';
 import { executablePath } from '../../topologies/programs.js';
 import { platformFor } from '../tls-flags.js';
-import { PartLines, type PartName } from './routine-lines.js';
+import { ComponentLogFilter, type PartName } from './component-log-filter.js';
 import type { ServeFlags } from './serve-flags.js';
 
 const NAME_WIDTH = 'sentinel'.length;
@@ -26,7 +26,7 @@ const HIDDEN_VARIABLES = {
 export class LocalMachine implements Machine {
   readonly network: Network;
   private readonly guard: ProcessGuard;
-  private readonly lines: PartLines;
+  private readonly lines: ComponentLogFilter;
 
   /** @throws ServeError, TlsFileError */
   constructor(
@@ -34,7 +34,7 @@ export class LocalMachine implements Machine {
     private readonly flags: ServeFlags,
   ) {
     const { cert, certKey, cacert, loglevel: level, logFormat: format, proxyOnly } = flags;
-    this.lines = new PartLines({ level, format, hasMember: proxyOnly !== true });
+    this.lines = new ComponentLogFilter({ level, format, hasMember: proxyOnly !== true });
     const usesTls = [cert, certKey, cacert, flags.tls].some((value) => value !== undefined);
     // The clients of a sidecar proxy need no TLS, so the proxy needs no certificate.
     const needsCertificate = proxyOnly !== true || certKey !== undefined;
@@ -45,15 +45,15 @@ export class LocalMachine implements Machine {
     this.guard = new ProcessGuard(platform.processes);
   }
 
-  logOf(part: Exclude<PartName, PartKind>, shard?: string): Logger {
-    const sink = { write: (line: string) => this.write(part, line, shard) };
+  logOf(component: Exclude<PartName, ComponentKind>, shard?: string): Logger {
+    const sink = { write: (line: string) => this.write(component, line, shard) };
     const logs = { standardOutput: () => sink, standardError: () => sink, file: () => sink };
     const { loglevel: level, logFormat: format } = this.flags;
     return createLogger({ platform: { ...this.platform, logs }, level, file: '', role: 'P', format });
   }
 
   startProcess(
-    kind: PartKind,
+    kind: ComponentKind,
     configPath: string,
     onExit: (how: string) => void,
     shard?: ShardId,
@@ -89,16 +89,16 @@ export class LocalMachine implements Machine {
     this.guard.close();
   }
 
-  private write(part: PartName, written: string, shard?: string): void {
-    const line = this.lines.shown(part, written, this.platform.clock.monotonicMs(), shard);
+  private write(component: PartName, written: string, shard?: string): void {
+    const line = this.lines.filter(component, written, this.platform.clock.monotonicMs(), shard);
     if (line === null) return;
     const output = this.platform.logs.standardOutput();
-    if (this.flags.logFormat !== 'json') output.write(`${(shard ?? part).padEnd(NAME_WIDTH)} ${line}`);
+    if (this.flags.logFormat !== 'json') output.write(`${(shard ?? component).padEnd(NAME_WIDTH)} ${line}`);
     else if (line.startsWith('{"'))
-      output.write(`${JSON.stringify({ part, shard }).slice(0, -1)},${line.slice(1)}`);
+      output.write(`${JSON.stringify({ part: component, shard }).slice(0, -1)},${line.slice(1)}`);
     else
       output.write(
-        `${JSON.stringify({ part, shard, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
+        `${JSON.stringify({ part: component, shard, level: 'warning', time: this.platform.clock.nowMs(), msg: line.trimEnd() })}\n`,
       );
   }
 }

@@ -1,5 +1,5 @@
 /** The entry point of `vedette serve`. It has a separate bundle, because a process keeps the source and the bytecode of its whole bundle in memory. */
-import { runAsProcess } from '../as-process.js';
+import { runAsProcess } from '../run-as-process.js';
 import { runCommandLine } from '../command-line.js';
 import { addServeCommand } from './serve-command.js';
 

@@ -3,18 +3,21 @@
  * the proxy's clients.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { hasReached } from '../../../member/model/schedule.js';
+import { hasReached } from '../../../member/model/reconcile-scheduler.js';
 import { BackupError } from '../../../operations/backup/errors.js';
-import type { FollowerEvent, FollowerProgress } from '../../../operations/backup/following/notes.js';
-import { publicKeysIn } from '../../../operations/backup/keys.js';
-import { openPlace, type Place } from '../../../operations/backup/place.js';
+import type {
+  FollowerEvent,
+  FollowerProgress,
+} from '../../../operations/backup/following/follower-reporter.js';
+import { publicKeysIn } from '../../../operations/backup/encryption-keys.js';
+import { openLocation, type BackupLocation } from '../../../operations/backup/backup-location.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { BackupReport } from '../../../member/model/report.js';
 import { withStorage } from '../../../base/platform/node/storage/index.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import { bytesFromText, textFromBytes } from '../../../base/resp/ascii.js';
-import { OBSERVER_NAME } from '../../../base/resp/observers.js';
-import { backupDuty } from '../../../member/decisions/backup-duty.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
+import { backupAssignment } from '../../../member/decisions/backup-assignment.js';
 import type { Member } from '../../../member/member.js';
 import { ConditionTimer } from '../../../member/model/condition-timer.js';
 import { ServeError } from '../../../member/model/errors.js';
@@ -26,7 +29,7 @@ import type { LocalMachine } from './local-machine.js';
 import type { ServeFlags } from './serve-flags.js';
 
 const FIRST_RESTART_DELAY_MS = 2000;
-const LONGEST_RESTART_DELAY_MS = 60_000;
+const MAX_RESTART_DELAY_MS = 60_000;
 /** The time for the backup process to store its last segment before the servers stop. */
 const STOP_LIMIT_MS = 5000;
 const BUFFER_MB = 32;
@@ -48,13 +51,13 @@ export class MemberBackup {
     private readonly machine: LocalMachine,
     private readonly flags: ServeFlags,
     private readonly member: Member,
-    place: Place,
+    location: BackupLocation,
   ) {
     this.log = machine.logOf('backup');
     this.conditions = new ConditionTimer(member.schedule);
-    this.earlierBackups = new EarlierBackups(machine.platform.timers, place, member);
+    this.earlierBackups = new EarlierBackups(machine.platform.timers, location, member);
     this.report = member.backup = {
-      place: place.description,
+      place: location.description,
       runsSinceMs: null,
       isStandby: false,
       newestMs: null,
@@ -75,7 +78,12 @@ export class MemberBackup {
   ): Promise<MemberBackup> {
     try {
       if (flags.backupEncryptTo !== undefined) publicKeysIn(machine.platform, flags.backupEncryptTo);
-      return new MemberBackup(machine, flags, member, await openPlace(withStorage(machine.platform), text));
+      return new MemberBackup(
+        machine,
+        flags,
+        member,
+        await openLocation(withStorage(machine.platform), text),
+      );
     } catch (error) {
       throw error instanceof BackupError
         ? new ServeError(
@@ -108,8 +116,9 @@ export class MemberBackup {
     if (password !== this.givenPassword) this.endProcess();
     this.givenPassword = password;
     const others = member.otherReports;
-    for (const { backup } of others) if (backup?.place === this.report.place) this.hearOf(backup.newestMs);
-    const duty = backupDuty(member.report, others);
+    for (const { backup } of others)
+      if (backup?.place === this.report.place) this.recordNewest(backup.newestMs);
+    const duty = backupAssignment(member.report, others);
     const afterMs = 'afterMs' in duty ? duty.afterMs : 0;
     const dues = (['start', 'relieve'] as const).map((kind) =>
       conditions.hasHeld(kind, duty.kind === kind, afterMs),
@@ -136,7 +145,7 @@ export class MemberBackup {
       'cert-key': certKey,
       cacert,
     }).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]));
-    const words = [
+    const args = [
       'backup',
       '--follow',
       '--json',
@@ -152,9 +161,9 @@ export class MemberBackup {
     };
     this.process = machine.startProgram(
       'vedette',
-      words,
+      args,
       environment,
-      (line) => this.take(line),
+      (line) => this.handleOutputLine(line),
       (how) => this.onExit(how),
     );
     this.update({ runsSinceMs: machine.platform.clock.nowMs() });
@@ -171,7 +180,7 @@ export class MemberBackup {
     if (this.killing === null) {
       this.log.warning(`The continuous backup process exited with ${how}.`);
       this.restartAtMs = this.machine.platform.clock.monotonicMs() + this.restartDelayMs;
-      this.restartDelayMs = Math.min(2 * this.restartDelayMs, LONGEST_RESTART_DELAY_MS);
+      this.restartDelayMs = Math.min(2 * this.restartDelayMs, MAX_RESTART_DELAY_MS);
       this.update({ problem: this.report.problem ?? `The backup process exited with ${how}.` });
     }
     this.killing?.cancel();
@@ -181,18 +190,18 @@ export class MemberBackup {
   }
 
   /** @param line a line of the backup process's output, as bytes */
-  private take(line: string): void {
+  private handleOutputLine(line: string): void {
     if (!/^\{".*\}$/.test(line)) return this.log.warning(line);
-    const told = JSON.parse(textFromBytes(line)) as FollowerEvent | FollowerProgress | { error: string };
-    if ('error' in told) return this.update({ problem: told.error });
-    if (told.event !== 'progress')
-      return this.log[isWarning(told) ? 'warning' : 'notice'](bytesFromText(eventText(told)));
-    if (told.newestMs !== null) this.restartDelayMs = FIRST_RESTART_DELAY_MS;
-    this.hearOf(told.newestMs);
-    this.update({ problem: told.problem, isStandby: told.isStandby });
+    const reported = JSON.parse(textFromBytes(line)) as FollowerEvent | FollowerProgress | { error: string };
+    if ('error' in reported) return this.update({ problem: reported.error });
+    if (reported.event !== 'progress')
+      return this.log[isWarning(reported) ? 'warning' : 'notice'](bytesFromText(eventText(reported)));
+    if (reported.newestMs !== null) this.restartDelayMs = FIRST_RESTART_DELAY_MS;
+    this.recordNewest(reported.newestMs);
+    this.update({ problem: reported.problem, isStandby: reported.isStandby });
   }
 
-  private hearOf(newestMs: number | null): void {
+  private recordNewest(newestMs: number | null): void {
     if (newestMs !== null && newestMs > (this.report.newestMs ?? 0)) this.update({ newestMs });
   }
 

@@ -8,16 +8,16 @@ import { addressOf, type MemberName } from '../../../member/model/member-list.js
 import type { Report } from '../../../member/model/report.js';
 import { joinedSlowLogs } from '../../../member/model/slow-log.js';
 import { passwordLogin } from '../../../member/model/users.js';
-import { askMember, type PeerAnswer } from '../../../member/peers/protocol.js';
-import { PEER_TIMEOUT_MS } from '../../../member/times.js';
-import { partsOf } from '../../../client/reply-text.js';
-import { ReportedGroup } from '../../../operations/monitoring/model/served/reported-group.js';
-import { PLAIN_ORDERS } from '../../../operations/monitoring/model/served/command-words.js';
+import { queryMember, type PeerResponse } from '../../../member/peers/protocol.js';
+import { PEER_TIMEOUT_MS } from '../../../member/timeouts.js';
+import { splitAddress } from '../../../client/reply-text.js';
+import { ReportedGroup } from '../../../operations/monitoring/model/managed/reported-group.js';
+import { PLAIN_COMMANDS } from '../../../operations/monitoring/model/managed/admin-command-steps.js';
 
 /** A few members are enough, because each member with data has the complete slow log, unless it has just started or is cut off. */
-const ASKED_SLOW_LOGS = 3;
+const SLOW_LOGS_TO_FETCH = 3;
 
-export async function askMembersLoad(
+export async function fetchMembersLoad(
   platform: ClientPlatform & Pick<Platform, 'hash'>,
   passwords: readonly string[],
   reports: readonly Report[],
@@ -30,33 +30,33 @@ export async function askMembersLoad(
     order: null,
     wantsWaits: true,
   };
-  const keepers = reports
+  const slowLogSources = reports
     .filter(({ name, list }) => !list.witnesses.includes(name))
-    .slice(0, ASKED_SLOW_LOGS);
+    .slice(0, SLOW_LOGS_TO_FETCH);
   const missing: MemberName[] = [];
-  const ask = async (report: Report): Promise<PeerAnswer[]> => {
+  const query = async (report: Report): Promise<PeerResponse[]> => {
     const connection = new ClientConnection(platform, { address: addressOf(report.name, 'peers') });
-    const slowLogCursor = keepers.includes(report) ? '' : undefined;
-    const answer = await new Promise<PeerAnswer | Error>((resolve) =>
-      askMember(connection, { slowLogCursor, ...request }, PEER_TIMEOUT_MS, resolve),
+    const slowLogCursor = slowLogSources.includes(report) ? '' : undefined;
+    const response = await new Promise<PeerResponse | Error>((resolve) =>
+      queryMember(connection, { slowLogCursor, ...request }, PEER_TIMEOUT_MS, resolve),
     );
     connection.close();
-    if (!isError(answer) && answer.waits !== undefined) return [answer];
+    if (!isError(response) && response.waits !== undefined) return [response];
     missing.push(report.name);
     return [];
   };
-  const answers = (await Promise.all(reports.map(ask))).flat();
-  const { entries } = joinedSlowLogs(answers.flatMap(({ slowLog }) => slowLog ?? []));
-  const hasSlowLog = keepers.some(({ name }) => answers.some(({ report }) => report.name === name));
+  const responses = (await Promise.all(reports.map(query))).flat();
+  const { entries } = joinedSlowLogs(responses.flatMap(({ slowLog }) => slowLog ?? []));
+  const hasSlowLog = slowLogSources.some(({ name }) => responses.some(({ report }) => report.name === name));
   const group = new ReportedGroup(
     reports.at(0)?.list ?? { names: [], witnesses: [], isCluster: false },
     reports,
-    PLAIN_ORDERS,
+    PLAIN_COMMANDS,
   );
   const labelOf = (server: string): string =>
-    group.layout === null ? group.nameOf(server as MemberName) : group.nameAt(partsOf(server), 'server');
+    group.layout === null ? group.nameOf(server as MemberName) : group.nameAt(splitAddress(server), 'server');
   return {
-    waits: [...new Map(answers.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
+    waits: [...new Map(responses.flatMap(({ waits = [] }) => waits.map((each) => [each.id, each]))).values()],
     slowLog: hasSlowLog ? entries.map((entry) => ({ ...entry, server: labelOf(entry.member) })) : null,
     notes:
       missing.length === 0

@@ -7,8 +7,8 @@ import { Proxy } from '../../../proxy/proxy.js';
 import { DEFAULTS } from '../../../proxy/settings.js';
 import { listenTlsFor } from '../listen-tls.js';
 import { hasMembers, PROXY_PORT, proxySettings, type ProxyFlags } from '../proxy-flags.js';
-import { onAskedToEnd } from '../signals.js';
-import { listenAs } from '../site-flags.js';
+import { onTerminationSignal } from '../signals.js';
+import { listenForHttp } from '../http-flags.js';
 import { platformFor } from '../tls-flags.js';
 import { checkPort, checkSocket } from './port-checks.js';
 import type { ProxyService, RunningProxy } from './sidecar.js';
@@ -29,11 +29,11 @@ export async function runProxy(platform: Platform, flags: ProxyFlags): Promise<v
     isStopping = true;
     running.stop();
   };
-  onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: ignored'));
+  onTerminationSignal(platform, onSignal, () => log.notice('Received SIGHUP: ignored'));
   if (flags.socket !== undefined) await checkSocket(platform, flags.socket);
-  let onEnd: (error: ServeError | null) => void = () => undefined;
-  const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
-  running = await start(onEnd);
+  let onStopped: (error: ServeError | null) => void = () => undefined;
+  const ended = new Promise<ServeError | null>((resolve) => (onStopped = resolve));
+  running = await start(onStopped);
   const error = await ended;
   running.close();
   if (error !== null) throw error;
@@ -44,7 +44,7 @@ export async function runProxy(platform: Platform, flags: ProxyFlags): Promise<v
 function discoveringProxy(platform: Platform, flags: ProxyFlags): ProxyService {
   const log = createLogger({ platform, level: flags.loglevel, file: '', role: 'P', format: flags.logFormat });
   const { bind: host = DEFAULTS.host, port = PROXY_PORT, replicaPort, metricsPort } = flags;
-  const start: ProxyService['start'] = async (onEnd) => {
+  const start: ProxyService['start'] = async (onStopped) => {
     const logins = new LoginSource(platform, flags, { preferred: 'VEDETTE_PASSWORD' });
     const settings = {
       sentinels: flags.sentinel,
@@ -63,10 +63,15 @@ function discoveringProxy(platform: Platform, flags: ProxyFlags): ProxyService {
     const site =
       metricsPort === undefined
         ? null
-        : await listenAs(platform, flags, metricsPort, (await import('../proxy-site.js')).routesOf(proxy));
-    proxy.start((error) => error && onEnd(new ServeError('PORT_IN_USE', error.message)));
+        : await listenForHttp(
+            platform,
+            flags,
+            metricsPort,
+            (await import('../proxy-http-routes.js')).routesOf(proxy),
+          );
+    proxy.start((error) => error && onStopped(new ServeError('PORT_IN_USE', error.message)));
     return {
-      stop: () => proxy.stop(() => onEnd(null)),
+      stop: () => proxy.stop(() => onStopped(null)),
       disconnectClients: () => proxy.disconnectClients(),
       close: () => site?.close(),
     };

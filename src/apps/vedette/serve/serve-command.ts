@@ -10,9 +10,9 @@ import { addProxyOptions, checkProxyFlags, clusterOption, DEFAULT_DIRECTORY } fr
 import { publicKeysOption } from '../backup/key-flags.js';
 import { withoutUrls, type ServeFlags } from './serve-flags.js';
 
-export const LEAST_DOWN_AFTER_MS = 200;
+export const MIN_DOWN_AFTER_MS = 200;
 /** A smaller limit is probably a number whose unit was forgotten. */
-const LEAST_MEMORY_LIMIT_BYTES = 1024 * 1024;
+const MIN_MEMORY_LIMIT_BYTES = 1024 * 1024;
 const PROXY_ONLY_OPTIONS = ['socket', 'replica-port', 'max-replica-lag', 'user'];
 const ACCESS_GROUP = 'Passwords and TLS:';
 
@@ -103,11 +103,11 @@ function optionGroups(proxyOptions: readonly Option[]): Record<string, Option[]>
       new Option(
         '--down-after <time>',
         'the timeout after which an unresponsive master is replaced (default: 3s for a frozen server, 400ms or more for an unreachable machine)',
-      ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
+      ).argParser(millisecondsFrom(MIN_DOWN_AFTER_MS)),
       new Option(
         '--busy-timeout <time>',
         'how long one command may block the master (default: 30s, or --down-after if that is given)',
-      ).argParser(millisecondsFrom(LEAST_DOWN_AFTER_MS)),
+      ).argParser(millisecondsFrom(MIN_DOWN_AFTER_MS)),
       new Option(
         '--stop-wait <duration>',
         'after SIGTERM, keep serving for up to this time while the group needs this member; 0 stops immediately (default: wait up to 25s for a member that is starting)',
@@ -217,6 +217,6 @@ function shardCount(text: string): number {
 
 function memoryLimit(text: string): number {
   const bytes = parseMemorySize(text);
-  if (text === '0' || (bytes >= LEAST_MEMORY_LIMIT_BYTES && Number.isSafeInteger(bytes))) return bytes;
+  if (text === '0' || (bytes >= MIN_MEMORY_LIMIT_BYTES && Number.isSafeInteger(bytes))) return bytes;
   throw new InvalidArgumentError('It must be 0, or a size of at least 1mb, such as 512mb or 2gb.');
 }

@@ -1,5 +1,5 @@
 /** The values of the flags of `vedette serve`. */
-import { commonLogin, givenAddresses } from '../given-address.js';
+import { commonLogin, parseAddressArguments } from '../address-argument.js';
 import type { ProxyFlags } from '../proxy-flags.js';
 
 export interface ServeFlags extends ProxyFlags {
@@ -29,7 +29,7 @@ export interface ServeFlags extends ProxyFlags {
 export function withoutUrls(typed: ServeFlags): ServeFlags {
   const flags = { ...typed };
   const members = (['members', 'witness', 'self'] as const).flatMap((name) => {
-    const addresses = givenAddresses(typed[name] ?? '');
+    const addresses = parseAddressArguments(typed[name] ?? '');
     flags[name] &&= addresses.map(({ address }) => address).join(',');
     return addresses;
   });

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { LOCK_FILE } from '../../../instance/launch/member-files.js';
 import type { Logger } from '../../../base/log/logger.js';
 import { delay } from '../../../base/platform/delay.js';
-import { lockFolder } from '../../../base/platform/node/folder-lock.js';
+import { lockDirectory } from '../../../base/platform/node/directory-lock.js';
 import { keepFilesPrivate } from '../../../base/platform/node/machine.js';
 import type { Disk, Platform } from '../../../base/platform/platform.js';
 import { logLockName } from '../../../engine/persistence/file-locks.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import { bindHostsOf } from '../../../member/addresses/listening.js';
-import { savedName } from '../../../member/directory/folder.js';
+import { savedName } from '../../../member/directory/member-directory.js';
 import { Member } from '../../../member/member.js';
 import { ServeError } from '../../../member/model/errors.js';
 import { shardedLayoutOf } from '../../../member/model/layout.js';
@@ -23,17 +23,17 @@ import {
 } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import type { AccessSettings } from '../../../member/model/settings.js';
-import { onAskedToEnd } from '../signals.js';
+import { onTerminationSignal } from '../signals.js';
 import { accessSettings, listOf, memberSettings, metricsTokens } from './flag-settings.js';
 import { LocalMachine } from './local-machine.js';
 import type { MemberBackup } from './member-backup.js';
-import { openMemberSite } from './member-site.js';
-import { findPlace } from './own-place.js';
-import { DEFAULT_STOP_WAIT_MS, patientStop } from './patient-stop.js';
+import { openMemberHttpServer } from './member-http-server.js';
+import { findLocalIdentity } from './local-identity.js';
+import { DEFAULT_STOP_WAIT_MS, gracefulStop } from './graceful-stop.js';
 import { checkPort, PORT_WAIT_MS } from './port-checks.js';
 import type { ServeFlags } from './serve-flags.js';
-import { UnitState } from './unit-state.js';
-import { checkUserLines } from './user-lines.js';
+import { SystemdUnit } from './systemd-unit.js';
+import { checkUserLines } from './acl-user-check.js';
 
 const LOCK_RETRY_MS = 200;
 
@@ -48,16 +48,16 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
     log.notice(`Received ${signal}: stopping.`);
     stop();
   };
-  onAskedToEnd(platform, onSignal, () => log.notice('Received SIGHUP: ignored.'));
+  onTerminationSignal(platform, onSignal, () => log.notice('Received SIGHUP: ignored.'));
 
-  const { self, bindHosts } = await findPlace(platform, flags, list, log);
+  const { self, bindHosts } = await findLocalIdentity(platform, flags, list, log);
   const access = accessSettings(platform, flags, list, bindHosts, log);
   const tokens = metricsTokens(platform, flags, log);
   let onEnd: (error: ServeError | null) => void = () => undefined;
   const ended = new Promise<ServeError | null>((resolve) => (onEnd = resolve));
   const settings = memberSettings(machine, flags, access, self);
   await checkUserLines(machine, settings);
-  await lockOwnFolder(platform, settings.directory, log);
+  await lockDataDirectory(platform, settings.directory, log);
   for (const host of bindHosts)
     for (const kind of portsOf(access, self))
       await checkPort(
@@ -68,13 +68,13 @@ export async function serve(platform: Platform, flags: ServeFlags): Promise<numb
       );
   const member = new Member(machine, settings, onEnd);
   const backup = await backupOf(machine, flags, member);
-  const site = await openMemberSite(machine, settings, self, member, tokens, flags.cacert);
-  const unit = UnitState.follow(platform, member, log);
+  const site = await openMemberHttpServer(machine, settings, self, member, tokens, flags.cacert);
+  const unit = SystemdUnit.follow(platform, member, log);
   const stopNow = (): void => (backup === null ? member.stop() : backup.stop(() => member.stop()));
-  const askToStop = patientStop(platform, member, log, flags.stopWait, stopNow);
+  const requestStop = gracefulStop(platform, member, log, flags.stopWait, stopNow);
   stop = () => {
     unit?.beginStop(flags.stopWait ?? DEFAULT_STOP_WAIT_MS);
-    askToStop();
+    requestStop();
   };
   member.start();
   backup?.start();
@@ -110,7 +110,7 @@ function portsOf({ list }: AccessSettings, self: MemberName): PortKind[] {
 }
 
 /** @throws ServeError */
-async function lockOwnFolder(
+async function lockDataDirectory(
   { disk, clock, timers }: Platform,
   directory: string,
   log: Logger,
@@ -126,7 +126,7 @@ async function lockOwnFolder(
   }
   const endMs = clock.monotonicMs() + PORT_WAIT_MS;
   for (;;) {
-    const outcome = lockFolder(join(directory, LOCK_FILE));
+    const outcome = lockDirectory(join(directory, LOCK_FILE));
     if (outcome === 'unsupported')
       log.warning(
         `${directory} cannot be locked, so a second process could corrupt its files. Locking needs the flock command, or a file system that supports Unix sockets.`,

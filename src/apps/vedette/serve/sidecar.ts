@@ -5,24 +5,24 @@ import type { Logger } from '../../../base/log/logger.js';
 import { keepFilesPrivate } from '../../../base/platform/node/machine.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
-import { Front } from '../../../member/front.js';
+import { SidecarProxy } from '../../../member/sidecar-proxy.js';
 import type { ServeError } from '../../../member/model/errors.js';
 import { addressOf, CLIENT_PORT } from '../../../member/model/member-list.js';
 import type { ProxyFlags } from '../proxy-flags.js';
 import { accessSettings, listOf, metricsTokens } from './flag-settings.js';
 import { LocalMachine } from './local-machine.js';
-import { openMemberSite } from './member-site.js';
-import { findPlace } from './own-place.js';
+import { openMemberHttpServer } from './member-http-server.js';
+import { findLocalIdentity } from './local-identity.js';
 import { checkPort } from './port-checks.js';
 import { withoutUrls, type ServeFlags } from './serve-flags.js';
-import { UnitState } from './unit-state.js';
+import { SystemdUnit } from './systemd-unit.js';
 
 /** The proxy's subdirectory, which keeps its files apart from those of a member with the same `--dir`. */
 const PROXY_DIRECTORY = 'proxy';
 
 export interface ProxyService {
   readonly log: Logger;
-  readonly start: (onEnd: (error: ServeError | null) => void) => Promise<RunningProxy>;
+  readonly start: (onStopped: (error: ServeError | null) => void) => Promise<RunningProxy>;
 }
 
 export interface RunningProxy {
@@ -45,8 +45,8 @@ export function sidecar(platform: Platform, given: ProxyFlags): ProxyService {
   const list = listOf(platform, flags);
   const machine = new LocalMachine(platform, flags);
   const log = machine.logOf('member');
-  const start: ProxyService['start'] = async (onEnd) => {
-    const { self, bindHosts } = await findPlace(platform, flags, list, log);
+  const start: ProxyService['start'] = async (onStopped) => {
+    const { self, bindHosts } = await findLocalIdentity(platform, flags, list, log);
     const access = accessSettings(platform, flags, list, bindHosts, log);
     const tokens = metricsTokens(platform, flags, log);
     const { port, metricsPort } = flags;
@@ -56,9 +56,9 @@ export function sidecar(platform: Platform, given: ProxyFlags): ProxyService {
       await checkPort(platform, { host, port: httpPort }, 'http', metricsPort ?? port);
     }
     const directory = stateDirectory(platform, flags.dir, log);
-    const front = new Front(machine, { directory, ...access }, self, onEnd);
-    const site = await openMemberSite(machine, access, self, front, tokens, flags.cacert, httpPort);
-    const unit = UnitState.follow(platform, front, log);
+    const front = new SidecarProxy(machine, { directory, ...access }, self, onStopped);
+    const site = await openMemberHttpServer(machine, access, self, front, tokens, flags.cacert, httpPort);
+    const unit = SystemdUnit.follow(platform, front, log);
     front.start();
     const httpUse = access.username === undefined ? 'the dashboard' : 'probes and metrics';
     log.notice(`Listening on ${bindHosts.join(' and ')}: ${port} for clients, ${httpPort} for ${httpUse}.`);

@@ -1,6 +1,6 @@
 /** `vedette status --harden`: prints the steps to lossless and fast failovers as a shell script. It changes nothing itself. */
 import { hardeningOf } from '../../../operations/monitoring/hardening/hardening.js';
-import { askOpenAccess } from '../../../operations/monitoring/hardening/open-access.js';
+import { findOpenAccess } from '../../../operations/monitoring/hardening/open-access.js';
 import type { CliPrefixes, Hardening } from '../../../operations/monitoring/hardening/script.js';
 import { line } from '../../../operations/monitoring/model/advice/step.js';
 import { assess } from '../../../operations/monitoring/model/assess.js';
@@ -33,7 +33,7 @@ async function plan(access: Access, flags: TargetFlags): Promise<Hardening | str
   const survey = new Survey(machine, target);
   try {
     const status = assess(await survey.readAll(), cli);
-    const open = await askOpenAccess(machine, survey, cli.includes('--cert'));
+    const open = await findOpenAccess(machine, survey, cli.includes('--cert'));
     return await hardeningOf(survey, status, open, prefixesOf(access, flags));
   } finally {
     survey.close();

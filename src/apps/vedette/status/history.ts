@@ -1,7 +1,7 @@
 /** `vedette history`: prints the failovers that the sentinels or the nodes remember, as one timeline. */
 import { formatTimestamp } from '../../../base/log/timestamp.js';
 import { formatDuration } from '../../../base/text/format.js';
-import { Chronicle } from '../../../operations/monitoring/history/chronicle.js';
+import { HistoryCollector } from '../../../operations/monitoring/history/history-collector.js';
 import { joinedSteps } from '../../../operations/monitoring/history/failovers.js';
 import { assess } from '../../../operations/monitoring/model/assess.js';
 import { Survey } from '../../../operations/monitoring/reading/survey.js';
@@ -16,11 +16,11 @@ export async function history({ machine, target, cli }: Access, screen: Screen):
   const survey = new Survey(machine, target);
   try {
     const readings = await survey.readAll();
-    const chronicle = new Chronicle();
+    const chronicle = new HistoryCollector();
     const probes = [...survey.probes.values()].filter(({ options }) => options.kind !== 'server');
-    const hasTold = await Promise.all(probes.map((probe) => chronicle.fetch(probe)));
+    const hasResponded = await Promise.all(probes.map((probe) => chronicle.fetch(probe)));
     const missing = probes
-      .filter((_, index) => !hasTold[index])
+      .filter((_, index) => !hasResponded[index])
       .map(({ options, reading }) => ({
         address: options.address,
         reason: reading?.problem?.text ?? 'it reports none',
@@ -29,7 +29,7 @@ export async function history({ machine, target, cli }: Access, screen: Screen):
     const failovers = chronicle.failovers(readings, status);
     const exitStatus = [...survey.probes.values()].some(
       ({ options, reading }) =>
-        reading?.answer && (options.kind !== 'server' || target.mode === 'standalone'),
+        reading?.response && (options.kind !== 'server' || target.mode === 'standalone'),
     )
       ? 0
       : 2;
@@ -42,17 +42,17 @@ export async function history({ machine, target, cli }: Access, screen: Screen):
       const time = formatTimestamp(startMs, machine.clock.utcOffsetMs(startMs));
       screen.line(screen.colors.bold(wrap(`${time}: ${title}`, 2, 0)));
       for (const { offsetMs, observerName, others, text } of joinedSteps(failover)) {
-        const words = wrap(
+        const description = wrap(
           `${observerName}${others === 0 ? '' : ` and ${others} more`}: ${text}`,
           TIME_WIDTH + 2,
         );
-        screen.line(`${`+${offsetMs} ms`.padStart(TIME_WIDTH)}  ${words}`);
+        screen.line(`${`+${offsetMs} ms`.padStart(TIME_WIDTH)}  ${description}`);
       }
       if (phases.length > 0)
         screen.indented(phases.map(({ phase, ms }) => `${phase} ${formatDuration(ms)}`).join(', '));
       screen.line();
     }
-    if (failovers.length === 0 && hasTold.includes(true))
+    if (failovers.length === 0 && hasResponded.includes(true))
       screen.line('No failover since the members started.');
     if (target.mode === 'standalone')
       screen.line('A server without sentinels keeps no history of failovers.');

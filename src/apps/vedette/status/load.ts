@@ -1,6 +1,6 @@
 /** `vedette load`: measures a topology briefly, and prints what uses its time and its memory. */
 import { formatDuration } from '../../../base/text/format.js';
-import type { KeySearch } from '../../../operations/monitoring/load/key-search.js';
+import type { KeySearch } from '../../../operations/monitoring/load/largest-key-search.js';
 import { LoadReader } from '../../../operations/monitoring/load/load-reader.js';
 import {
   clientTable,
@@ -10,7 +10,7 @@ import {
   memoryText,
   searchText,
   slowTable,
-  waitText,
+  latencyText,
   type Table,
 } from '../../../operations/monitoring/load/load-text.js';
 import type { LargestKeys, Load } from '../../../operations/monitoring/load/load.js';
@@ -22,7 +22,7 @@ import type { Access } from '../target-flags.js';
 import { COLUMNS, columnWidths, formatTable, GAP } from '../text-layout.js';
 
 const SHOWN_ROWS = 8;
-const WIDEST_TEXT = 21;
+const MAX_TEXT_WIDTH = 21;
 const PROGRESS_INTERVAL_MS = 200;
 
 export interface LoadFlags {
@@ -74,7 +74,7 @@ export function printLoad(screen: Screen, figures: Load, showsAll: boolean): voi
     else printTable(screen, table, showsAll);
   };
   screen.line(`The load over ${formatDuration(periodMs)}. BUSY is the share of one server's time.`);
-  if (waits !== null) screen.field('latency', waitText(waits));
+  if (waits !== null) screen.field('latency', latencyText(waits));
   for (const each of memory)
     screen.field('memory', `${memoryText(each)} at ${each.server}.`, evictionText(each));
   for (const note of notes) screen.field('note', screen.colors.yellow(note));
@@ -90,7 +90,7 @@ function printTable(screen: Screen, { columns, rows }: Table, showsAll: boolean)
   const shown = showsAll ? rows : rows.slice(0, SHOWN_ROWS);
   const lines = [columns.map(([title]) => title.toUpperCase()), ...shown.map(({ cells }) => cells)];
   const needed = columnWidths(lines);
-  const others = needed.slice(1).map((width) => Math.min(width, WIDEST_TEXT));
+  const others = needed.slice(1).map((width) => Math.min(width, MAX_TEXT_WIDTH));
   const room = others.reduce((left, width) => left - width - GAP.length, COLUMNS);
   const widths = showsAll ? needed : [Math.min(needed[0], room), ...others];
   const isNumber = (at: number): boolean => columns[at][1] === 'number';

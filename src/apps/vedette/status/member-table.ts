@@ -1,6 +1,6 @@
 /** The members of a topology as a table of at most 80 columns, for `vedette status` and `vedette up`. */
 import { formatBytes } from '../../../base/text/format.js';
-import type { MemberStatus } from '../../../operations/monitoring/model/status.js';
+import type { InstanceStatus } from '../../../operations/monitoring/model/status.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, columnWidths, formatTable, GAP } from '../text-layout.js';
 
@@ -11,7 +11,7 @@ interface Row {
   readonly disagreement?: string | null;
 }
 
-export interface Column<Member extends Row = MemberStatus> {
+export interface Column<Member extends Row = InstanceStatus> {
   readonly title: string;
   readonly cell: (member: Member) => string;
 }
@@ -26,7 +26,7 @@ export const LAG: Column = {
 export const VERSION: Column = { title: 'VERSION', cell: ({ version }) => version ?? '' };
 
 /** The name, the role and the state are shown even beside the long names of Kubernetes. */
-const LEAST_COLUMNS = 3;
+const MIN_COLUMNS = 3;
 
 /** A member's progress and disagreement follow its row. Columns that do not fit are left out, the last ones first. */
 export function printMembers<Member extends Row>(
@@ -42,7 +42,7 @@ export function printMembers<Member extends Row>(
   ];
   let room = COLUMNS + GAP.length;
   const widths = columnWidths(rows).filter(
-    (width, index) => (room -= width + GAP.length) >= 0 || index < LEAST_COLUMNS,
+    (width, index) => (room -= width + GAP.length) >= 0 || index < MIN_COLUMNS,
   );
   const [head, ...lines] = formatTable(rows.map((cells) => cells.slice(0, widths.length)));
   screen.line(dim(head));

@@ -4,7 +4,7 @@ import {
   describeFact,
   forecastsOf,
   headlineOf,
-  leadOf,
+  leadCauseOf,
   paragraphsOf,
   shownMigration,
   type Paragraph,
@@ -13,7 +13,7 @@ import { backupText } from '../../../operations/monitoring/model/backup.js';
 import {
   shardTitle,
   type GroupStatus,
-  type ServedMemberStatus,
+  type ManagedMemberStatus,
   type Status,
 } from '../../../operations/monitoring/model/status.js';
 import type { Screen } from '../screen.js';
@@ -30,13 +30,13 @@ const LABELS = {
   migrating: 'MIGRATING',
 } as const;
 /** With more groups, healthy ones are only counted. */
-const MOST_GROUPS = 6;
+const MAX_GROUPS = 6;
 const MAX_COMMANDS = 3;
 const COMMAND_INDENT = '  $ ';
 
 /** @param showsAll also each server and sentinel, each verdict and each step */
 export function printStatus(screen: Screen, status: Status, utcOffsetMs: number, showsAll: boolean): void {
-  const isLarge = !showsAll && status.groups.length > MOST_GROUPS;
+  const isLarge = !showsAll && status.groups.length > MAX_GROUPS;
   const noticed = [
     ...status.members.filter(({ state, disagreement }) => state !== 'up' || disagreement !== null),
     ...(status.served ?? []).filter(({ state }) => state !== 'up'),
@@ -102,7 +102,7 @@ export function printHeadline(
   maxMembers?: number,
 ): void {
   const [first, ...rest] = headlineOf(status, utcOffsetMs, maxMembers);
-  const isWarning = status.health === 'healthy' && leadOf(status) !== undefined;
+  const isWarning = status.health === 'healthy' && leadCauseOf(status) !== undefined;
   const word = shownMigration(status) ? 'migrating' : isWarning ? 'warning' : status.health;
   screen.line(wrap(`${screen.colors.bold(label(screen, word))} ${first}`, 2, 0));
   for (const sentence of rest) screen.line(`  ${wrap(sentence, 2)}`);
@@ -116,7 +116,7 @@ export function groupColumn({ mode, served }: Status): Column {
   };
 }
 
-function printServedMembers(screen: Screen, status: Status, members: readonly ServedMemberStatus[]): void {
+function printServedMembers(screen: Screen, status: Status, members: readonly ManagedMemberStatus[]): void {
   printMembers(screen, members, [
     { title: 'MEMBER', cell: ({ name }) => name },
     { title: 'ROLE', cell: ({ role }) => role ?? '' },
@@ -132,7 +132,7 @@ function printServedMembers(screen: Screen, status: Status, members: readonly Se
 }
 
 /** The slots of a member's server: their count for a named shard, and otherwise their range. */
-function slotsOf({ group, machine }: ServedMemberStatus, { mode, groups }: Status): string {
+function slotsOf({ group, machine }: ManagedMemberStatus, { mode, groups }: Status): string {
   if (mode !== 'cluster' || group === null) return '';
   return machine === undefined ? group : String(groups.find(({ name }) => name === group)?.slotCount ?? 0);
 }
@@ -172,7 +172,7 @@ function printCause(
   const start = title === null ? bold('Details:') : `${label(screen, severity)} ${bold(title)}.`;
   screen.line(wrap(`${start} ${text}`.trimEnd(), 2, 0));
   const shown = showsAll ? commands : commands.slice(0, MAX_COMMANDS);
-  for (const command of shown) screen.line(dim(continued(command)));
+  for (const command of shown) screen.line(dim(withLineContinuations(command)));
   if (shown.length < commands.length)
     screen.indented(`and ${commands.length - shown.length} more; --all shows them`, 4);
   for (const fact of showsAll ? cause.evidence : [])
@@ -180,7 +180,7 @@ function printCause(
 }
 
 /** Breaks a long command between its arguments, with shell line continuations. */
-function continued(command: string): string {
+function withLineContinuations(command: string): string {
   const lines = [COMMAND_INDENT.trimEnd()];
   for (const word of command.match(/(?:'[^']*'|\\.|[^ '])+/g) ?? []) {
     const fits = lines.at(-1)!.length + ` ${word} \\`.length <= COLUMNS;

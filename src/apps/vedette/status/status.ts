@@ -1,6 +1,6 @@
 /** `vedette status`: reads a topology once, and prints its members, the verdicts and the findings. */
 import {
-  askOpenAccess,
+  findOpenAccess,
   openAccessText,
   type OpenAccess,
 } from '../../../operations/monitoring/hardening/open-access.js';
@@ -52,7 +52,7 @@ export async function readStatus(
   try {
     const model = assess(await survey.readAll(), cli);
     if (!checksAccess || target.group !== undefined || model.health === 'down') return model;
-    return { ...model, openAccess: await askOpenAccess(machine, survey, cli.includes('--cert')) };
+    return { ...model, openAccess: await findOpenAccess(machine, survey, cli.includes('--cert')) };
   } finally {
     survey.close();
   }

@@ -2,13 +2,13 @@
 import { Monitor } from '../../../operations/monitoring/live/monitor.js';
 import { routesOf } from '../../../operations/monitoring/web/routes.js';
 import type { Screen } from '../screen.js';
-import { untilAskedToEnd } from '../signals.js';
-import { listenAs, type SiteFlags } from '../site-flags.js';
+import { untilTerminationSignal } from '../signals.js';
+import { listenForHttp, type HttpFlags } from '../http-flags.js';
 import type { Access } from '../target-flags.js';
 import { printHeadline } from './status-screen.js';
 import { utcOffsetOf } from './status.js';
 
-export interface WatchFlags extends SiteFlags {
+export interface WatchFlags extends HttpFlags {
   readonly port: number;
   readonly showKeys?: true;
 }
@@ -16,11 +16,11 @@ export interface WatchFlags extends SiteFlags {
 export async function watch(access: Access, screen: Screen, flags: WatchFlags): Promise<number> {
   const { machine, target, cli } = access;
   const monitor = new Monitor(machine, target, cli);
-  const ending = untilAskedToEnd(machine, () => undefined);
+  const ending = untilTerminationSignal(machine, () => undefined);
   try {
     await monitor.start();
     const route = routesOf(machine, monitor, null, () => flags.showKeys === true);
-    const site = await listenAs(machine, flags, flags.port, route);
+    const site = await listenForHttp(machine, flags, flags.port, route);
     screen.field('page', site.url);
     screen.field('metrics', `${site.url}metrics`);
     screen.field('health', `${site.url}health/failover`);

@@ -3,8 +3,8 @@
  * printed once, unless the output is verbose.
  */
 import { STEPS } from '../../../failover/steps.js';
-import type { LocalObserver, Sighting } from '../../../operations/monitoring/live/local-observer.js';
-import { wordsOf, type LiveStep } from '../../../operations/monitoring/live/signs.js';
+import type { LocalObserver, ObservedStep } from '../../../operations/monitoring/live/local-observer.js';
+import { describeEvent, type LiveStep } from '../../../operations/monitoring/live/raw-events.js';
 import type { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { Screen } from '../screen.js';
 import { COLUMNS, wrap } from '../text-layout.js';
@@ -49,7 +49,7 @@ export class EventPrinter {
 
   private show(step: LiveStep): void {
     const { observer } = this;
-    const sighting = observer.sightingOf(step);
+    const sighting = observer.observedStepOf(step);
     if (sighting === null || this.isResetting()) return;
     if (step.event === 'fault' || step.event === 'repaired') {
       this.faultMs = step.timeMs;
@@ -59,19 +59,19 @@ export class EventPrinter {
     if (this.isVerbose) return this.print(step, sighting, sighting.detail);
     const member =
       observer.discovery === null ? observer.nameOf(step.member) || sighting.detail : step.member;
-    const words = wordsOf(step, member);
-    if (words === null) return;
+    const description = describeEvent(step, member);
+    if (description === null) return;
     // The details come from the instances, which know only the addresses of each other's relays.
-    const text = words.replace(
+    const text = description.replace(
       /(?:\[[^\]\s]+\]|[\w.-]+):\d+/g,
       (relay) => this.publicAddresses.get(relay) ?? relay,
     );
-    if (this.shownSteps.has(`${step.sign} ${text}`)) return;
-    this.shownSteps.add(`${step.sign} ${text}`);
+    if (this.shownSteps.has(`${step.eventName} ${text}`)) return;
+    this.shownSteps.add(`${step.eventName} ${text}`);
     this.print(step, sighting, text);
   }
 
-  private print(step: LiveStep, { timeMs, observer, event }: Sighting, detail: string): void {
+  private print(step: LiveStep, { timeMs, observer, event }: ObservedStep, detail: string): void {
     const colored = this.screen.colors[COLORS[STEPS[step.event].tone ?? 'plain']];
     const before = `${this.timeOf(timeMs)}  ${observer.padEnd(OBSERVER_WIDTH)}  `;
     // The event column becomes narrower if the text then fits into one line.

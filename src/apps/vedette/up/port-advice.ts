@@ -2,11 +2,11 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
-import { isInRange, outgoingPorts } from '../../topologies/ports/outgoing-ports.js';
+import { isInRange, ephemeralPorts } from '../../topologies/ports/ephemeral-ports.js';
 import { isPortFree, LAST_PORT } from '../../topologies/ports/ports.js';
 import { HOST, isPortCollision } from '../../topologies/topology.js';
 import { wrap } from '../text-layout.js';
-import { isGiven } from './kept-options.js';
+import { isGiven } from './saved-topology-options.js';
 
 /** Distance between the first ports that are tried. */
 const STEP = 100;
@@ -30,7 +30,7 @@ export async function firstUsable<Choice extends PortChoice>(
   platform: Platform,
   choices: readonly Choice[],
 ): Promise<Choice | null> {
-  const range = outgoingPorts(platform.disk);
+  const range = ephemeralPorts(platform.disk);
   for (const choice of choices) {
     const { ports } = choice;
     if (new Set(ports).size < ports.length) continue;
@@ -46,12 +46,12 @@ export async function usedOf(platform: Platform, ports: readonly number[]): Prom
 }
 
 /** A warning if the system may give some of the ports to other programs; null if not, or if no other choice is better. */
-export async function outgoingPortsWarning(
+export async function ephemeralPortsWarning(
   platform: Platform,
   ports: readonly number[],
   others: readonly PortChoice[],
 ): Promise<string | null> {
-  const range = outgoingPorts(platform.disk);
+  const range = ephemeralPorts(platform.disk);
   const exposed = ports.filter((port) => isInRange(range, port));
   const better = exposed.length === 0 ? null : await firstUsable(platform, others);
   if (better === null) return null;

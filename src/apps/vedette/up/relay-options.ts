@@ -35,8 +35,8 @@ const ALL_ADDRESSES = '0.0.0.0';
 /** @throws RangeError for an address that cannot be used; LabError NOT_SUPPORTED */
 export async function relaysFor(platform: Platform, flags: RelayFlags): Promise<Relays> {
   const { linkFaults, bind, announceHost, watch, dir, fast, exec } = flags;
-  const isAsked = linkFaults === true || bind !== undefined || announceHost !== undefined;
-  if (isAsked && !canRelay(platform))
+  const isRequested = linkFaults === true || bind !== undefined || announceHost !== undefined;
+  if (isRequested && !canRelay(platform))
     throw new LabError('NOT_SUPPORTED', '--link-faults, --bind and --announce-host need Linux');
   // The dashboard's button that cuts a member off needs relays. They are enabled for it, unless they would lengthen a measured pause or
   // change saved configuration files.
@@ -44,7 +44,7 @@ export async function relaysFor(platform: Platform, flags: RelayFlags): Promise<
     watch === true && exec === undefined && dir === undefined && !fast && canRelay(platform);
   const exposure = await exposureFor(platform, flags);
   return {
-    newNetwork: () => (isAsked || isForButton ? { network: new FaultNetwork(platform, exposure) } : {}),
+    newNetwork: () => (isRequested || isForButton ? { network: new FaultNetwork(platform, exposure) } : {}),
     controlHost: bind === ALL_ADDRESSES ? bind : (exposure.hosts[0] ?? RELAY_HOST),
     isExposed: exposure.hosts.some((host) => !isLoopbackHost(host)),
   };
@@ -53,7 +53,7 @@ export async function relaysFor(platform: Platform, flags: RelayFlags): Promise<
 async function exposureFor(platform: Platform, { bind, announceHost, dir }: RelayFlags): Promise<Exposure> {
   if (announceHost !== undefined && dir !== undefined)
     throw new RangeError('--announce-host cannot be used with --dir, whose files would keep the address');
-  const own = interfaceAddresses().filter((address) => addressFamily(address) === 4);
+  const interfaceHosts = interfaceAddresses().filter((address) => addressFamily(address) === 4);
   const announcedHost =
     announceHost === undefined ? RELAY_HOST : await numericHost(platform, announceHost, '--announce-host');
   const bound = bind === undefined ? announcedHost : await numericHost(platform, bind, '--bind');
@@ -61,12 +61,15 @@ async function exposureFor(platform: Platform, { bind, announceHost, dir }: Rela
     throw new RangeError('--announce-host must be an address that clients can reach');
   if (bound.startsWith(MEMBER_NETWORK))
     throw new RangeError(`The members themselves listen on ${MEMBER_NETWORK}x`);
-  if (bound !== ALL_ADDRESSES && !isLoopbackHost(bound) && !own.includes(bound)) {
+  if (bound !== ALL_ADDRESSES && !isLoopbackHost(bound) && !interfaceHosts.includes(bound)) {
     const advice = bind === undefined ? `. Behind a NAT, add --bind ${ALL_ADDRESSES}` : '';
     throw new RangeError(`${bound} is not an address of this machine${advice}`);
   }
   // A listener on all addresses would collide with the members, which have the same ports on other loopback addresses.
-  const hosts = bound === ALL_ADDRESSES ? own : [bound, ...own.filter((host) => host === announcedHost)];
+  const hosts =
+    bound === ALL_ADDRESSES
+      ? interfaceHosts
+      : [bound, ...interfaceHosts.filter((host) => host === announcedHost)];
   return { hosts: [...new Set(hosts)].filter((host) => host !== RELAY_HOST), announcedHost };
 }
 

@@ -1,10 +1,10 @@
 /** Decides the ports of a new topology of `vedette up sentinel` from `--port` and `--sentinel-port`. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { isInRange, outgoingPorts } from '../../topologies/ports/outgoing-ports.js';
+import { isInRange, ephemeralPorts } from '../../topologies/ports/ephemeral-ports.js';
 import { LAST_PORT } from '../../topologies/ports/ports.js';
 import { portsOfSentinelTopology, SENTINEL_PORT_DISTANCE } from '../../topologies/sentinel-topology.js';
 import { wrap } from '../text-layout.js';
-import { firstUsable, outgoingPortsWarning, portsNear, usedOf, type PortChoice } from './port-advice.js';
+import { firstUsable, ephemeralPortsWarning, portsNear, usedOf, type PortChoice } from './port-advice.js';
 
 export const DEFAULT_MASTER_PORT = 6379;
 const DEFAULT_SENTINEL_PORT = DEFAULT_MASTER_PORT + SENTINEL_PORT_DISTANCE;
@@ -61,13 +61,13 @@ export async function firstSentinelPort(
       return moved.sentinels[0]!;
     }
   }
-  const warning = await outgoingPortsWarning(platform, wanted.ports, others);
+  const warning = await ephemeralPortsWarning(platform, wanted.ports, others);
   if (warning !== null) warn(warning);
   return wanted.sentinels[0]!;
 }
 
 function areSentinelsExposed({ disk }: Platform, flags: SentinelPortFlags): boolean {
-  const range = outgoingPorts(disk);
+  const range = ephemeralPorts(disk);
   return choiceOf(flags).sentinels.some((port) => port > LAST_PORT || isInRange(range, port));
 }
 

@@ -2,9 +2,9 @@
 import { formatAddress } from '../../../client/address.js';
 import { parseClusterNodes, rangesOf } from '../../../client/cluster-nodes.js';
 import type { ClientPlatform } from '../../../client/connection.js';
-import { KeptConnection } from '../../../client/kept-connection.js';
+import { ReusableConnection } from '../../../client/reusable-connection.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
-import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { ShardedLayout } from '../../../member/model/layout.js';
 import { serverAddress, type MemberName } from '../../../member/model/member-list.js';
 import type { LocalMember } from '../../../operations/monitoring/live/local-observer.js';
@@ -19,7 +19,7 @@ export interface ShardServer extends LocalMember {
   /** The number of its shard. */
   readonly shard: number;
   readonly member: Member;
-  readonly connection: KeptConnection;
+  readonly connection: ReusableConnection;
 }
 
 export class ShardServers {
@@ -37,7 +37,7 @@ export class ShardServers {
     this.all = layout.shards.flatMap(({ number }) =>
       members.map((member, index): ShardServer => {
         const address = serverAddress(names[index], { list: { isCluster: true }, shard: { number } });
-        const connection = new KeptConnection(
+        const connection = new ReusableConnection(
           platform,
           address,
           { clientName: OBSERVER_NAME, ...serverCredentials },

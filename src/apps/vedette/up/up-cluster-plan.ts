@@ -4,13 +4,13 @@ import { counted } from '../../../base/text/format.js';
 import { withBuses } from '../../topologies/cluster/cluster-topology.js';
 import { failoverSettingsFrom } from './failover-options.js';
 import { importedServerSettings } from '../../topologies/imported/topology-settings.js';
-import { isGiven, requireMatchingOptions } from './kept-options.js';
-import { keepImport, keptAccess } from './kept-import.js';
-import { readKeptCluster } from '../../topologies/kept-members.js';
-import { makeLogFromSnapshot } from './kept-snapshots.js';
-import { outgoingPortsWarning, portChoiceOf, portsNear, startAtPort } from './port-advice.js';
+import { isGiven, requireMatchingOptions } from './saved-topology-options.js';
+import { saveImportedLogins, readSavedLogins } from './saved-logins.js';
+import { readSavedCluster } from '../../topologies/saved-topology.js';
+import { makeLogFromSnapshot } from './snapshot-to-aof.js';
+import { ephemeralPortsWarning, portChoiceOf, portsNear, startAtPort } from './port-advice.js';
 import { proxyFrom } from './proxy-option.js';
-import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
+import { PERSISTENCE_DIRECTIVES, repeatEngine } from '../../topologies/topology.js';
 import { demonstrateCluster } from './up-cluster.js';
 import type { Plan, PlanContext, UpFlags } from './up-plan.js';
 
@@ -25,7 +25,7 @@ export function planCluster(platform: Platform, flags: UpClusterFlags, context: 
   const { command, directory, imported, relays } = context;
   // After a failover a durable master needs another replica.
   const replicas = flags.durable === true && !isGiven(command, 'replicas') ? 2 : flags.replicas;
-  const kept = directory && readKeptCluster(platform.disk, directory.path);
+  const kept = directory && readSavedCluster(platform.disk, directory.path);
   if (directory === null || kept === null) return planNew(platform, { ...flags, replicas }, context);
 
   const { nodes, masterCount, shards } = kept;
@@ -36,7 +36,7 @@ export function planCluster(platform: Platform, flags: UpClusterFlags, context: 
     replicas: replicaCount / masterCount,
     port: nodes[0]!.port,
   });
-  const access = keptAccess(platform.disk, directory.path, 'cluster', imported);
+  const access = readSavedLogins(platform.disk, directory.path, 'cluster', imported);
   const failover = failoverSettingsFrom(flags, 1 + Math.floor(replicaCount / masterCount));
   return {
     summary,
@@ -78,16 +78,16 @@ function planNew(platform: Platform, flags: UpClusterFlags, context: PlanContext
     summary: summaryOf(masters, replicas),
     start: (warn) =>
       startAtPort(platform, portChoiceOf(flags, command), others, async (port) => {
-        const warning = port === 0 ? null : await outgoingPortsWarning(platform, portsFrom(port), others);
+        const warning = port === 0 ? null : await ephemeralPortsWarning(platform, portsFrom(port), others);
         if (warning !== null) warn(warning);
         directory?.begin();
-        if (directory !== null) keepImport(platform.disk, directory.path, 'cluster', imported);
+        if (directory !== null) saveImportedLogins(platform.disk, directory.path, 'cluster', imported);
         return demonstrateCluster(platform, {
           directory: directory?.path,
           ownSessions: true,
           ...(port === 0 ? {} : { firstPort: port, holdsPorts: true }),
           ...relays.newNetwork(),
-          ...importedServerSettings(imported, directory === null ? [] : KEEPING_DATA),
+          ...importedServerSettings(imported, directory === null ? [] : PERSISTENCE_DIRECTIVES),
           masters: repeatEngine(engine, masters),
           replicas: repeatEngine(engine, replicas),
           nodeTimeoutMs:

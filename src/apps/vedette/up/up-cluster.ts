@@ -14,8 +14,8 @@ import type { Member } from '../../topologies/member.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Screen } from '../screen.js';
 import type { Access } from '../target-flags.js';
-import { typedCommand } from '../typed-command.js';
-import { introduceTls, tlsFlagsFor } from './tls-notes.js';
+import { invocationOf } from '../command-invocation.js';
+import { introduceTls, tlsFlagsFor } from './tls-output.js';
 import { accessTo } from './topology-access.js';
 
 export async function demonstrateCluster(
@@ -71,7 +71,7 @@ class ClusterDemonstration implements Demonstration {
     screen.line();
     const flags = tlsFlagsFor(this.topology);
     const target = this.proxy === null ? `-c -p ${port}` : `-p ${this.proxy.address.port}`;
-    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} ${target}${flags}`);
+    screen.indented(`${invocationOf(this.platform, 'vedette-cli')} ${target}${flags}`);
     if (flags === '') screen.indented(`new Redis.Cluster([{ host: '${host}', port: ${port} }])`);
   }
 

@@ -2,7 +2,7 @@
 import { Option, type Command } from 'commander';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
-import { KeptDirectory } from './kept-directory.js';
+import { PersistentDirectory } from './persistent-directory.js';
 import {
   countFrom,
   engineName,
@@ -12,12 +12,12 @@ import {
   type EngineName,
 } from '../option-values.js';
 import { addConfigOption, addSentinelConfigOptions, printNotes } from '../configuration-flags.js';
-import { fittedTo } from '../../topologies/imported/engine-lines.js';
+import { adaptToEngine } from '../../topologies/imported/engine-compatibility.js';
 import { importConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Engine } from '../../topologies/programs.js';
 import { findStockEngine } from '../../topologies/stock-programs.js';
 import { Screen } from '../screen.js';
-import { LEAST_DOWN_AFTER_MS } from '../serve/serve-command.js';
+import { MIN_DOWN_AFTER_MS } from '../serve/serve-command.js';
 import { DEFAULT_MASTER_PORT } from './sentinel-ports.js';
 import { DEFAULT_NODE_PORT, planCluster, type UpClusterFlags } from './up-cluster-plan.js';
 import type { UpFlags, PlanContext, Plan } from './up-plan.js';
@@ -130,19 +130,19 @@ function addUpServe(
       .option(
         '--down-after <time>',
         'the timeout after which an unresponsive master is replaced (default: as `vedette serve`)',
-        millisecondsFrom(LEAST_DOWN_AFTER_MS),
+        millisecondsFrom(MIN_DOWN_AFTER_MS),
       )
       .option('--shards <count>', 'divide the data among this many shards', countFrom(1))
       .option('--dir <directory>', DIR_HELP)
       .option('--watch-port <port>', "the dashboard's port (default: a free one)", portNumber),
   ).action(async (flags: UpServeFlags, command: Command) => {
-    const { demonstrateServe, servedConfiguration } = await import('./up-serve.js');
+    const { demonstrateServe, memberConfiguration } = await import('./up-serve.js');
     const screen = new Screen(terminal, platform, flags.json ?? false);
     const choice = portChoiceOf(flags, command);
     if (choice.port === 0 && flags.dir !== undefined)
       throw new RangeError('The members in --dir are named by their ports, so --port cannot be 0');
     const imported = importConfiguration(platform, flags);
-    const { managed, ...configured } = servedConfiguration(imported);
+    const { managed, ...configured } = memberConfiguration(imported);
     printNotes(screen, imported?.notes ?? []);
     if (managed.length > 0)
       printNotes(screen, [`Left out, because the members manage them: ${managed.join(', ')}.`]);
@@ -235,10 +235,11 @@ async function run(
 ): Promise<number> {
   const screen = new Screen(terminal, platform, flags.json ?? false);
   const read = importConfiguration(platform, flags);
-  const imported = read && (await fittedTo(platform, flags.engine, read));
+  const imported = read && (await adaptToEngine(platform, flags.engine, read));
   printNotes(screen, imported?.notes ?? []);
   const relays = await relaysFor(platform, flags);
-  const directory = flags.dir === undefined ? null : await KeptDirectory.open(platform, flags.dir, roles);
+  const directory =
+    flags.dir === undefined ? null : await PersistentDirectory.open(platform, flags.dir, roles);
   try {
     const { summary, demoNote, start } = makePlan({ command, directory, imported, relays });
     return await up(platform, terminal, screen, {

@@ -8,7 +8,7 @@ import { TopologyControl } from '../../topologies/control/topology-control.js';
 import type { FaultNetwork } from '../../topologies/fault-network.js';
 import type { Member } from '../../topologies/member.js';
 import { defaultLimitMs } from '../../topologies/wait.js';
-import { openControlSite, type ControlSite } from '../control/control-site.js';
+import { openControlHttpServer, type ControlHttpServer } from '../control/control-http-server.js';
 import type { Demonstration } from './demonstration.js';
 
 export interface ControlOptions {
@@ -21,7 +21,7 @@ export interface ControlOptions {
   readonly keepsData: boolean;
 }
 
-export interface OpenControl extends ControlSite {
+export interface OpenControl extends ControlHttpServer {
   readonly control: TopologyControl;
 }
 
@@ -42,8 +42,8 @@ export async function openControl(
     catchUp: () => observer.catchUp(),
     failoverLimitMs: defaultLimitMs(platform) + 2 * failureTimeoutMs(topology.members),
   });
-  await roles.noteMasters();
-  const site = await openControlSite(platform, options, {
+  await roles.recordMasters();
+  const site = await openControlHttpServer(platform, options, {
     control,
     keepsData: options.keepsData,
     variables: () => demonstration.environment(),
@@ -61,7 +61,7 @@ export async function openControl(
     );
   }
   observer.on('step', (step) => {
-    const sighting = observer.sightingOf(step);
+    const sighting = observer.observedStepOf(step);
     if (sighting !== null) timeline.sighting(sighting);
   });
   reportLinkFaults(control, observer);

@@ -1,7 +1,7 @@
 /** The input and the result of planning a topology for `vedette up`. */
 import type { Command } from 'commander';
 import type { Demonstration } from './demonstration.js';
-import type { KeptDirectory } from './kept-directory.js';
+import type { PersistentDirectory } from './persistent-directory.js';
 import type {
   ConfigurationFiles,
   ImportedConfiguration,
@@ -33,7 +33,7 @@ export interface UpFlags extends RelayFlags, ConfigurationFiles {
 /** All that a plan needs besides the flags. */
 export interface PlanContext {
   readonly command: Command;
-  readonly directory: KeptDirectory | null;
+  readonly directory: PersistentDirectory | null;
   readonly imported: ImportedConfiguration | null;
   readonly relays: Relays;
 }

@@ -8,14 +8,14 @@ import {
   importedServerSettings,
   sentinelCountFor,
 } from '../../topologies/imported/topology-settings.js';
-import { isGiven, requireMatchingOptions } from './kept-options.js';
-import { keepImport, keptAccess } from './kept-import.js';
-import { readKeptSentinelTopology, type KeptSentinelTopology } from '../../topologies/kept-members.js';
-import { makeLogFromSnapshot } from './kept-snapshots.js';
+import { isGiven, requireMatchingOptions } from './saved-topology-options.js';
+import { saveImportedLogins, readSavedLogins } from './saved-logins.js';
+import { readSavedSentinelTopology, type SavedSentinelTopology } from '../../topologies/saved-topology.js';
+import { makeLogFromSnapshot } from './snapshot-to-aof.js';
 import { portChoiceOf, startAtPort } from './port-advice.js';
 import { proxyFrom } from './proxy-option.js';
 import { firstSentinelPort, otherChoices } from './sentinel-ports.js';
-import { KEEPING_DATA, repeatEngine } from '../../topologies/topology.js';
+import { PERSISTENCE_DIRECTIVES, repeatEngine } from '../../topologies/topology.js';
 import type { Plan, PlanContext, UpFlags } from './up-plan.js';
 import { demonstrateSentinel } from './up-sentinel.js';
 
@@ -27,7 +27,7 @@ export interface UpSentinelFlags extends UpFlags {
 
 export function planSentinel(platform: Platform, flags: UpSentinelFlags, context: PlanContext): Plan {
   const { command, directory, imported, relays } = context;
-  const kept = directory && readKeptSentinelTopology(platform.disk, directory.path);
+  const kept = directory && readSavedSentinelTopology(platform.disk, directory.path);
   if (directory === null || kept === null) {
     const newFlags = withDemoFlags(flags);
     return { ...planNew(platform, newFlags, context), ...demoNoteOf(newFlags) };
@@ -43,7 +43,7 @@ export function planSentinel(platform: Platform, flags: UpSentinelFlags, context
   });
   if (flags.masterName !== undefined && flags.masterName !== kept.masterName)
     throw new LabError('OTHER_TOPOLOGY', `${directory.path} holds the master ${kept.masterName}`);
-  const access = keptAccess(platform.disk, directory.path, 'sentinel', imported);
+  const access = readSavedLogins(platform.disk, directory.path, 'sentinel', imported);
   const failover = failoverSettingsFrom(flags, servers.length);
   return {
     summary,
@@ -98,7 +98,7 @@ function planNew(platform: Platform, flags: UpSentinelFlags, context: PlanContex
         const sentinelPort =
           port === 0 ? flags.sentinelPort : await firstSentinelPort(platform, portFlags, warn);
         directory?.begin();
-        if (directory !== null) keepImport(platform.disk, directory.path, 'sentinel', imported);
+        if (directory !== null) saveImportedLogins(platform.disk, directory.path, 'sentinel', imported);
         return demonstrateSentinel(platform, {
           directory: directory?.path,
           ownSessions: true,
@@ -109,7 +109,7 @@ function planNew(platform: Platform, flags: UpSentinelFlags, context: PlanContex
           servers: repeatEngine(engine, replicas + 1),
           sentinels: repeatEngine(engine, sentinels),
           masterName: flags.masterName,
-          ...importedServerSettings(imported, directory === null ? [] : KEEPING_DATA),
+          ...importedServerSettings(imported, directory === null ? [] : PERSISTENCE_DIRECTIVES),
           ...importedSentinelSettings(imported),
           downAfterMs: isGiven(command, 'downAfter') ? flags.downAfter : downAfterMs,
           hasTls: flags.tls ?? false,
@@ -123,7 +123,7 @@ function summaryOf({ replicas, sentinels }: { replicas: number; sentinels: numbe
   return `a master, ${counted(replicas, 'replica')}, ${counted(sentinels, 'sentinel')}`;
 }
 
-function makeMastersLog({ disk }: Platform, { master, servers }: KeptSentinelTopology): Promise<void> {
+function makeMastersLog({ disk }: Platform, { master, servers }: SavedSentinelTopology): Promise<void> {
   const replicas = servers.filter((server) => server !== master);
   return makeLogFromSnapshot(
     disk,

@@ -16,8 +16,8 @@ import {
 } from '../../topologies/sentinel-topology.js';
 import type { TopologyProxy } from '../../topologies/topology-proxy.js';
 import type { Access } from '../target-flags.js';
-import { typedCommand } from '../typed-command.js';
-import { introduceTls, tlsFlagsFor } from './tls-notes.js';
+import { invocationOf } from '../command-invocation.js';
+import { introduceTls, tlsFlagsFor } from './tls-output.js';
 import { accessTo } from './topology-access.js';
 
 export async function demonstrateSentinel(
@@ -76,7 +76,7 @@ class SentinelDemonstration implements Demonstration {
     screen.field('files', directory);
     introduceTls(screen, this.topology);
     screen.line();
-    const typed = (name: string): string => typedCommand(this.platform, name);
+    const typed = (name: string): string => invocationOf(this.platform, name);
     const flags = tlsFlagsFor(this.topology);
     screen.indented(`${typed('vedette-cli')} -p ${(this.proxy ?? this.firstMaster).address.port}${flags}`);
     screen.indented(

@@ -5,7 +5,7 @@ import { DEFAULT_TIMEOUT_MS } from '../../../operations/monitoring/reading/surve
 import { RESERVED_DIRECTIVES } from '../../../base/config/scopes.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { addressOf, checkedList, CLIENT_PORT, isMemberName } from '../../../member/model/member-list.js';
-import { CONTROL_USER, type Words } from '../../topologies/imported/access.js';
+import { CONTROL_USER, type LineArgs } from '../../topologies/imported/access.js';
 import { textOfLines, type ImportedConfiguration } from '../../topologies/imported/imported-configuration.js';
 import type { Member } from '../../topologies/member.js';
 import { ReservedPorts } from '../../topologies/ports/reserved-ports.js';
@@ -15,18 +15,18 @@ import { defaultLimitMs, waitUntil } from '../../topologies/wait.js';
 import type { Screen } from '../screen.js';
 import { accessToMembers, type Access } from '../target-flags.js';
 import { commonVariables } from '../topology-variables.js';
-import { typedCommand } from '../typed-command.js';
+import { invocationOf } from '../command-invocation.js';
 import type { Demonstration } from './demonstration.js';
 import { portsNear, startAtPort, usedOf } from './port-advice.js';
 import type { Relays } from './relay-options.js';
-import { ServedRoles } from './served-roles.js';
+import { ServeGroupRoles } from './serve-group-roles.js';
 import {
   MEMBER_COUNT,
   namesFrom,
-  servedPorts,
-  ServedTopology,
-  type ServedSettings,
-} from './served-topology.js';
+  serveGroupPorts,
+  ServeGroupTopology,
+  type ServeGroupSettings,
+} from './serve-group-topology.js';
 
 /** Members start their servers one after the other, so they get a multiple of the usual time. */
 const START_FACTOR = 4;
@@ -37,15 +37,15 @@ const FAR_PORT_DISTANCE = 20_000;
 const SHARD_PORT_STEP = 20;
 
 /** The part of the user's file that members accept. They manage replication, persistence and the default user themselves. */
-export function servedConfiguration(imported: ImportedConfiguration | null): Pick<
-  ServedSettings,
+export function memberConfiguration(imported: ImportedConfiguration | null): Pick<
+  ServeGroupSettings,
   'access' | 'sources' | 'directives'
 > & {
   /** The names of the lines that are left out. */
   readonly managed: readonly string[];
 } {
   if (imported === null) return { managed: [] };
-  const isManaged = ([name, user]: Words): boolean =>
+  const isManaged = ([name, user]: LineArgs): boolean =>
     name in RESERVED_DIRECTIVES ||
     name === 'rename-command' ||
     // An imported configuration must not weaken the members' fsync policy, just as a migration does not.
@@ -53,19 +53,19 @@ export function servedConfiguration(imported: ImportedConfiguration | null): Pic
     (name === 'user' && /^(default$|vedette-)/.test(user));
   const { server: password } = imported.access.passwords;
   const managed = imported.serverLines
-    .filter((words) => isManaged(words) && words[0] !== 'requirepass' && words[1] !== CONTROL_USER)
+    .filter((args) => isManaged(args) && args[0] !== 'requirepass' && args[1] !== CONTROL_USER)
     .map(([name, user]) => (name === 'user' ? `user ${user}` : name));
   return {
     access: { control: { password }, passwords: { server: password, sentinel: password } },
     sources: imported.sources,
-    directives: textOfLines(imported.serverLines.filter((words) => !isManaged(words))),
+    directives: textOfLines(imported.serverLines.filter((args) => !isManaged(args))),
     managed: [...new Set(managed)],
   };
 }
 
 export async function demonstrateServe(
   platform: Platform,
-  settings: Omit<ServedSettings, 'port'>,
+  settings: Omit<ServeGroupSettings, 'port'>,
   { port, mayMove }: { readonly port: number; readonly mayMove: boolean },
   relays: Pick<Relays, 'newNetwork'>,
 ): Promise<ServeDemonstration> {
@@ -73,15 +73,18 @@ export async function demonstrateServe(
   checkedList(namesFrom(port || CLIENT_PORT), [], false, shardCount);
   const others = portsNear(port, CLIENT_PORT)
     .filter((other) => isMemberName(`${HOST}:${other + 2}`))
-    .map((other) => ({ options: `--port ${other}`, ports: servedPorts(other, shardCount) }));
+    .map((other) => ({ options: `--port ${other}`, ports: serveGroupPorts(other, shardCount) }));
   const choice = { port, mayMove: mayMove && directory === undefined };
   return startAtPort(platform, choice, others, async (wanted) => {
     const reserved = new ReservedPorts(platform);
     const first = wanted === 0 ? await reservePorts(platform, reserved, shardCount) : wanted;
     // The members of an earlier run may still be exiting. Waiting for them is needed only if no other ports may be used.
-    await (choice.mayMove ? requireFreePorts : waitForFreePorts)(platform, servedPorts(first, shardCount));
+    await (choice.mayMove ? requireFreePorts : waitForFreePorts)(
+      platform,
+      serveGroupPorts(first, shardCount),
+    );
     const startTimeoutMs = START_FACTOR * defaultLimitMs(platform);
-    const topology = new ServedTopology(platform, {
+    const topology = new ServeGroupTopology(platform, {
       startTimeoutMs,
       ...settings,
       port: first,
@@ -105,15 +108,15 @@ async function reservePorts(
   const distances = [...new Set([...NEAR_PORT_DISTANCES, ...shardBlocks])];
   for (;;) {
     // The first port of the reserved range is the proxy's.
-    const port = 1 + (await reserved.takeRow(1 + MEMBER_COUNT, FAR_PORT_DISTANCE, distances));
-    if ((await usedOf(platform, servedPorts(port, shardCount))).length === 0) return port;
+    const port = 1 + (await reserved.reserveRange(1 + MEMBER_COUNT, FAR_PORT_DISTANCE, distances));
+    if ((await usedOf(platform, serveGroupPorts(port, shardCount))).length === 0) return port;
   }
 }
 
-async function demonstrate(platform: Platform, topology: ServedTopology): Promise<ServeDemonstration> {
+async function demonstrate(platform: Platform, topology: ServeGroupTopology): Promise<ServeDemonstration> {
   try {
     await topology.start();
-    const roles = await ServedRoles.of(topology);
+    const roles = await ServeGroupRoles.of(topology);
     let master: Member | undefined;
     await waitUntil(platform, defaultLimitMs(platform), async () =>
       ([master] = await roles.masters()).length === 0 ? 'no master' : null,
@@ -131,8 +134,8 @@ class ServeDemonstration implements Demonstration {
 
   constructor(
     private readonly platform: Platform,
-    readonly topology: ServedTopology,
-    readonly roles: ServedRoles,
+    readonly topology: ServeGroupTopology,
+    readonly roles: ServeGroupRoles,
     readonly firstMaster: Member,
   ) {
     const { members, names, masterName, logins, shardServers } = topology;
@@ -208,8 +211,8 @@ class ServeDemonstration implements Demonstration {
     screen.field('proxy', formatAddress(this.proxyAddress), '(a separate proxy, unaffected by faults)');
     screen.field('files', directory);
     screen.line();
-    screen.indented(`${typedCommand(this.platform, 'vedette-cli')} -p ${this.proxyAddress.port}`);
-    screen.indented(`${typedCommand(this.platform, 'vedette')} status ${names.join()}`);
+    screen.indented(`${invocationOf(this.platform, 'vedette-cli')} -p ${this.proxyAddress.port}`);
+    screen.indented(`${invocationOf(this.platform, 'vedette')} status ${names.join()}`);
   }
 
   explainRestart({ name }: Member): Promise<string> {

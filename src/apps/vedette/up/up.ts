@@ -5,15 +5,15 @@
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import type { Demonstration } from './demonstration.js';
-import { meaningOf } from './durable-notes.js';
+import { meaningOf } from './durability-explanations.js';
 import { runCommand } from '../run-command.js';
 import type { Screen } from '../screen.js';
-import { onAskedToEnd } from '../signals.js';
+import { onTerminationSignal } from '../signals.js';
 import { redirectedVariables } from '../topology-variables.js';
 import { EventPrinter } from './event-printer.js';
-import { RunningCounter } from './running-counter.js';
-import { tlsField } from './tls-notes.js';
-import { TopologyKeys } from './topology-keys.js';
+import { DemoCounter } from './demo-counter.js';
+import { tlsField } from './tls-output.js';
+import { KeyboardShortcuts } from './keyboard-shortcuts.js';
 import type { ControlOptions, OpenControl } from './up-control.js';
 
 const EXPOSURE_WARNING = 'Warning: other machines can connect, and the servers have no requirepass.';
@@ -53,11 +53,11 @@ export async function up(
   const { command, summary } = options;
   const startMs = platform.clock.monotonicMs();
   // If a stop is requested during the start, the start completes first, so that closing the topology stops every process.
-  let mustEnd = false;
+  let mustStop = false;
   let end = (): void => undefined;
-  const askedToEnd = new Promise<void>((resolve) => (end = resolve));
-  const stopListening = onAskedToEnd(platform, () => {
-    mustEnd = true;
+  const stopRequested = new Promise<void>((resolve) => (end = resolve));
+  const stopListening = onTerminationSignal(platform, () => {
+    mustStop = true;
     end();
   });
   if (command === undefined && !screen.isJson) screen.line(`Starting ${summary} ...`);
@@ -66,17 +66,28 @@ export async function up(
     const tookMs = Math.round(platform.clock.monotonicMs() - startMs);
     const { topology } = demonstration;
     try {
-      if (mustEnd) return 1;
+      if (mustStop) return 1;
       const { openControl } = await import('./up-control.js');
       const site = await openControl(platform, demonstration, options.control);
       try {
         if (options.control.isExposed && topology.password === undefined) screen.error(EXPOSURE_WARNING);
         if (command === undefined)
-          return await show(platform, terminal, screen, options, { demonstration, site, tookMs }, askedToEnd);
+          return await show(
+            platform,
+            terminal,
+            screen,
+            options,
+            { demonstration, site, tookMs },
+            stopRequested,
+          );
         await demonstration.observer.start();
-        if (mustEnd) return 1;
-        const [inherited, own] = [platform.processes.environment, demonstration.environment()];
-        const environment = { ...redirectedVariables(inherited, own), ...own, ...site.variables };
+        if (mustStop) return 1;
+        const [inherited, topologyVariables] = [platform.processes.environment, demonstration.environment()];
+        const environment = {
+          ...redirectedVariables(inherited, topologyVariables),
+          ...topologyVariables,
+          ...site.variables,
+        };
         if ((inherited.REDIS_URL || environment.REDIS_URL) !== environment.REDIS_URL)
           screen.error(URL_NOTICE);
         return await runCommand(platform, command, environment, topology.guard);
@@ -102,7 +113,7 @@ async function show(
   screen: Screen,
   { summary, demoNote, isVerbose, hasCounter, page: wanted }: UpOptions,
   { demonstration, site, tookMs }: Running,
-  askedToEnd: Promise<void>,
+  stopRequested: Promise<void>,
 ): Promise<number> {
   const { topology, observer } = demonstration;
   const { control } = site;
@@ -110,7 +121,8 @@ async function show(
   printer.follow(control);
   const hasKeys = terminal.isInputTerminal && terminal.isOutputTerminal && !screen.isJson;
   const page =
-    wanted && (await (await import('./up-page.js')).openPage(platform, demonstration, control, wanted.port));
+    wanted &&
+    (await (await import('./up-dashboard.js')).openDashboard(platform, demonstration, control, wanted.port));
   await observer.start();
   if (screen.isJson) {
     const { directory } = topology;
@@ -134,10 +146,10 @@ async function show(
     demonstration.introduce(screen);
     explainFaults(screen, site, hasKeys);
   }
-  const keys = hasKeys ? new TopologyKeys(terminal, screen, demonstration, control, printer) : null;
-  const startCounter = (): RunningCounter | null =>
+  const keys = hasKeys ? new KeyboardShortcuts(terminal, screen, demonstration, control, printer) : null;
+  const startCounter = (): DemoCounter | null =>
     hasKeys && hasCounter && demonstration.proxy !== null
-      ? new RunningCounter(platform, topology, demonstration.proxy, {
+      ? new DemoCounter(platform, topology, demonstration.proxy, {
           onState: (text) => screen.footer(text),
           onReport: (text) => observer.reportClient('counter', text),
         })
@@ -147,7 +159,7 @@ async function show(
     counter?.stop();
     counter = startCounter();
   });
-  await Promise.race([askedToEnd, ...(keys === null ? [] : [keys.untilQuit()])]);
+  await Promise.race([stopRequested, ...(keys === null ? [] : [keys.untilQuit()])]);
   counter?.stop();
   screen.footer('');
   keys?.stop();

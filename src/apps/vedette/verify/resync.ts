@@ -10,8 +10,8 @@ import type { Report } from '../../../member/model/report.js';
 import { counted } from '../../../base/text/format.js';
 import { namesIn } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
-import type { MemberAccess } from '../serve/member-access.js';
-import type { OrderWords } from '../../../operations/monitoring/model/served/command-words.js';
+import type { MemberClient } from '../serve/member-client.js';
+import type { AdminCommandArgs } from '../../../operations/monitoring/model/managed/admin-command-steps.js';
 import {
   POLL_MS,
   shardsOf,
@@ -35,14 +35,14 @@ interface Server extends Pick<Report, 'name' | 'list'> {
 
 /** Resolves to the exit status of the verification. @throws ServeError */
 export async function resync(
-  access: MemberAccess,
+  access: MemberClient,
   screen: Screen,
   member: MemberName,
-  words: OrderWords,
+  commandArgs: AdminCommandArgs,
 ): Promise<number> {
-  const own = await access.ask(member);
-  const { name } = own;
-  const sets = shardsOf([own]).filter(({ names }) => names.includes(name) && names.length > 1);
+  const memberReport = await access.fetchReport(member);
+  const { name } = memberReport;
+  const sets = shardsOf([memberReport]).filter(({ names }) => names.includes(name) && names.length > 1);
   if (sets.length === 0) throw new ServeError('REFUSED', `no other member holds the data of ${name}`);
   const checked: (readonly [ReplicaSet, ShardResult])[] = [];
   for (const set of sets) checked.push([set, await verifyShard(access, set, progressPrinter(screen))]);
@@ -54,20 +54,20 @@ export async function resync(
   const results: ShardResult[] = [];
   for (const [set, before] of suspect.length > 0 ? suspect : checked) {
     if (before.name !== undefined) screen.line(before.name);
-    await resyncServer(access, screen, { name, list: own.list, set }, before);
+    await resyncServer(access, screen, { name, list: memberReport.list, set }, before);
     results.push(await verifyShard(access, set, progressPrinter(screen)));
   }
-  return printVerification(screen, verificationOf(results), words);
+  return printVerification(screen, verificationOf(results), commandArgs);
 }
 
 /** @throws ServeError */
 async function resyncServer(
-  access: MemberAccess,
+  access: MemberClient,
   screen: Screen,
-  own: Server,
+  memberReport: Server,
   before: ShardResult,
 ): Promise<void> {
-  const { name, set } = own;
+  const { name, set } = memberReport;
   const { master, members, hasMajority } = before;
   const problem = members.find((each) => each.name === name)?.problem ?? null;
   if (problem !== null) throw new ServeError('REFUSED', `${name} cannot resynchronize: ${problem}`);
@@ -81,22 +81,22 @@ async function resyncServer(
   const outvotedMaster = set.names.find((each) => each === master && hasMajority && differing.includes(each));
   if (outvotedMaster !== undefined) {
     screen.line(`The master ${outvotedMaster} differs from the majority. Waiting for its switchover.`);
-    const delayed = await untilInSync(access, { ...own, name: outvotedMaster }, SWITCHOVER_LIMIT_MS);
+    const delayed = await untilInSync(access, { ...memberReport, name: outvotedMaster }, SWITCHOVER_LIMIT_MS);
     if (delayed !== null)
       throw new ServeError(
         'REFUSED',
         `the master ${outvotedMaster} differs from the majority, and ${delayed}`,
       );
   }
-  if (infoFields(await call(access, own, 'INFO', 'replication')).get('role') === 'master') {
+  if (infoFields(await call(access, memberReport, 'INFO', 'replication')).get('role') === 'master') {
     screen.line(`${name} is the master. Switching over to ${sources[0]}.`);
-    await switchOver(access, own, sources[0]);
+    await switchOver(access, memberReport, sources[0]);
   }
-  const unlinked = await untilInSync(access, own, SWITCHOVER_LIMIT_MS);
+  const unlinked = await untilInSync(access, memberReport, SWITCHOVER_LIMIT_MS);
   if (unlinked !== null) throw new ServeError('REFUSED', `${name} cannot resynchronize: ${unlinked}`);
   screen.line(`${name} is copying the data of the master.`);
-  await call(access, own, 'REPLCONF', 'VERIFY', 'RESYNC');
-  const delayed = await untilInSync(access, own, RESYNC_LIMIT_MS);
+  await call(access, memberReport, 'REPLCONF', 'VERIFY', 'RESYNC');
+  const delayed = await untilInSync(access, memberReport, RESYNC_LIMIT_MS);
   if (delayed !== null) throw new ServeError('NO_ANSWER', `${name} has not caught up: ${delayed}`);
 }
 
@@ -108,7 +108,7 @@ function describeExtent(name: MemberName, result: ShardResult): string {
   return `The members differ in ${keys}. This discards the values that ${name} has for them.`;
 }
 
-async function switchOver(access: MemberAccess, master: Server, successor: MemberName): Promise<void> {
+async function switchOver(access: MemberClient, master: Server, successor: MemberName): Promise<void> {
   const { list } = master;
   const { host, port } = addressOf(successor, 'server');
   for (let attempt = 1; ; attempt++) {
@@ -126,7 +126,7 @@ async function switchOver(access: MemberAccess, master: Server, successor: Membe
  * predate the last command.
  * @throws ServeError
  */
-async function untilInSync(access: MemberAccess, member: Server, limitMs: number): Promise<string | null> {
+async function untilInSync(access: MemberClient, member: Server, limitMs: number): Promise<string | null> {
   const { clock, timers } = access.machine;
   let problem: string | null = null;
   for (
@@ -141,7 +141,7 @@ async function untilInSync(access: MemberAccess, member: Server, limitMs: number
       if (!(error instanceof ServeError)) throw error;
       // A role change closes connections, so the wait ends only if the member is unreachable too.
       problem = error.message;
-      await access.ask(member.name);
+      await access.fetchReport(member.name);
     }
   }
   return problem;
@@ -156,7 +156,7 @@ function syncProblem(info: InfoFields): string | null {
 
 /** @throws ServeError */
 async function call(
-  access: MemberAccess,
+  access: MemberClient,
   { name, list, set }: Server,
   ...args: readonly string[]
 ): Promise<Reply> {

@@ -1,7 +1,7 @@
 /** Lets the master of a group, or of each shard, run a consistency check, and waits for the results. */
 import { delay } from '../../../base/platform/delay.js';
 import { isError } from '../../../base/platform/is-error.js';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import type { ClientConnection } from '../../../client/connection.js';
 import { ClientError, reasonOf } from '../../../client/errors.js';
 import { GroupView } from '../../../member/decisions/group-view.js';
@@ -19,7 +19,7 @@ import {
   type Outcome,
   type Progress,
 } from '../../../replication/consistency/protocol.js';
-import type { MemberAccess } from '../serve/member-access.js';
+import type { MemberClient } from '../serve/member-client.js';
 
 export const POLL_MS = 100;
 /** A failover interrupts a check, and the next master repeats it. */
@@ -70,8 +70,8 @@ function withMemberNames(report: CheckReport, { shard }: ReplicaSet): CheckRepor
 }
 
 /** The report of the master's member; undefined if the members that respond show no master. */
-async function masterOf(access: MemberAccess, { names, shard }: ReplicaSet): Promise<Report | undefined> {
-  const outcomes = await Promise.allSettled(names.map((name) => access.ask(name)));
+async function masterOf(access: MemberClient, { names, shard }: ReplicaSet): Promise<Report | undefined> {
+  const outcomes = await Promise.allSettled(names.map((name) => access.fetchReport(name)));
   const reports = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
   const master = GroupView.of(reports)?.shardOf({ name: names[0], shard })?.master;
   return reports.find(({ name }) => name === master?.name);
@@ -79,11 +79,11 @@ async function masterOf(access: MemberAccess, { names, shard }: ReplicaSet): Pro
 
 /** The shards take turns, because they may share machines. @throws ServeError */
 export async function verifyAll(
-  access: MemberAccess,
+  access: MemberClient,
   member: MemberName,
   onProgress: (progress: Progress) => void,
 ): Promise<Verification> {
-  const reports = await access.askAll(member);
+  const reports = await access.fetchAllReports(member);
   const sets = shardsOf(reports);
   const shards: ShardResult[] = [];
   for (const set of sets) {
@@ -112,7 +112,7 @@ export function verificationOf(
 }
 
 export async function verifyShard(
-  access: MemberAccess,
+  access: MemberClient,
   set: ReplicaSet,
   onProgress: (progress: Progress) => void,
 ): Promise<ShardResult> {
@@ -161,23 +161,23 @@ export async function verifyShard(
 
 /** A check that is already running may have hashed older data, so only a later check is accepted. */
 async function runCheck(
-  { machine }: MemberAccess,
+  { machine }: MemberClient,
   connection: ClientConnection,
   onProgress: (progress: Progress) => void,
 ): Promise<CheckReport> {
-  let state = await askState(connection, 'STATUS');
+  let state = await queryState(connection, 'STATUS');
   const earlierSerial = state.serial;
   while (state.serial === earlierSerial || state.report === null) {
     if (state.progress !== null) {
       onProgress(state.progress);
       await delay(machine.timers, POLL_MS);
     }
-    state = await askState(connection, state.progress === null ? 'START' : 'STATUS');
+    state = await queryState(connection, state.progress === null ? 'START' : 'STATUS');
   }
   return state.report;
 }
 
-async function askState(connection: ClientConnection, action: 'START' | 'STATUS'): Promise<CheckState> {
+async function queryState(connection: ClientConnection, action: 'START' | 'STATUS'): Promise<CheckState> {
   const reply = await connection.call('REPLCONF', 'VERIFY', action);
   const state = typeof reply === 'string' ? parseJson(reply, checkStateShape) : null;
   if (state === null) throw new ClientError('BAD_ANSWER', 'its reply is not the state of a check');

@@ -5,8 +5,11 @@ import type { MemberName } from '../../../member/model/member-list.js';
 import { counted } from '../../../base/text/format.js';
 import { namesIn, type Difference, type Progress } from '../../../replication/consistency/protocol.js';
 import type { Screen } from '../screen.js';
-import type { MemberAccess } from '../serve/member-access.js';
-import { orderLine, type OrderWords } from '../../../operations/monitoring/model/served/command-words.js';
+import type { MemberClient } from '../serve/member-client.js';
+import {
+  adminCommandLine,
+  type AdminCommandArgs,
+} from '../../../operations/monitoring/model/managed/admin-command-steps.js';
 import { verifyAll, type ShardResult, type Verification } from './verification.js';
 
 const EXIT_STATUS = { consistent: 0, inconsistent: 1, incomplete: 2 } as const;
@@ -24,12 +27,12 @@ const PERCENT_PER_LINE = 20;
 
 /** Resolves to the exit status. @throws ServeError */
 export async function verify(
-  access: MemberAccess,
+  access: MemberClient,
   screen: Screen,
   member: MemberName,
-  words: OrderWords,
+  commandArgs: AdminCommandArgs,
 ): Promise<number> {
-  return printVerification(screen, await verifyAll(access, member, progressPrinter(screen)), words);
+  return printVerification(screen, await verifyAll(access, member, progressPrinter(screen)), commandArgs);
 }
 
 /** Progress goes to standard error, so that the output is only the result. */
@@ -43,10 +46,14 @@ export function progressPrinter(screen: Screen): (progress: Progress) => void {
 }
 
 /** Returns the exit status. */
-export function printVerification(screen: Screen, verification: Verification, words: OrderWords): number {
+export function printVerification(
+  screen: Screen,
+  verification: Verification,
+  commandArgs: AdminCommandArgs,
+): number {
   const { outcome, shards, silentWithoutData } = verification;
   const commandsFor = (shard: ShardResult): string[] =>
-    namesIn(shard).differing.map((name) => orderLine(`vedette group resync ${name}`, words));
+    namesIn(shard).differing.map((name) => adminCommandLine(`vedette group resync ${name}`, commandArgs));
   if (screen.isJson) {
     screen.json({
       ...verification,

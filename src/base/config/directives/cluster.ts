@@ -4,10 +4,10 @@ import type { DirectiveTable } from '../directive.js';
 import { withoutNewerValues } from '../newer-directives.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
-const LONGEST_HOSTNAME = 255;
+const MAX_HOSTNAME_LENGTH = 255;
 
 function checkHostname(value: string): string | null {
-  if (value.length > LONGEST_HOSTNAME) return 'Hostnames must be less than 256 characters';
+  if (value.length > MAX_HOSTNAME_LENGTH) return 'Hostnames must be less than 256 characters';
   return /^[A-Za-z0-9.-]*$/.test(value)
     ? null
     : 'Hostnames may only contain alphanumeric characters, hyphens or dots';

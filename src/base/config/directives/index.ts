@@ -5,7 +5,7 @@
 
 import type { ValuesOf } from '../directive.js';
 import { clusterDirectives } from './cluster.js';
-import { currentServerDirectives } from './current-servers.js';
+import { compatibilityDirectives } from './compatibility.js';
 import { encodingDirectives } from './encoding.js';
 import { loggingDirectives } from './logging.js';
 import { memoryDirectives } from './memory.js';
@@ -30,7 +30,7 @@ export const DIRECTIVES = {
   ...sessionDirectives,
   ...clusterDirectives,
   ...encodingDirectives,
-  ...currentServerDirectives,
+  ...compatibilityDirectives,
 };
 
 export type DirectiveName = keyof typeof DIRECTIVES;

@@ -26,7 +26,7 @@ export const memoryDirectives = {
     ],
     'noeviction',
   ),
-  'maxmemory-samples': integer({ default: 5, min: 1, max: 64, lowersAtStart: true }),
+  'maxmemory-samples': integer({ default: 5, min: 1, max: 64, clampsAtStart: true }),
   'maxmemory-eviction-tenacity': integer({ default: 10, min: 0, max: 100 }),
   'lfu-log-factor': integer({ default: 10, min: 0, max: INT_MAX }),
   'lfu-decay-time': integer({ default: 1, min: 0, max: INT_MAX }),

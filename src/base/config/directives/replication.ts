@@ -5,9 +5,9 @@ import { masterAddress, serverAddresses } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
 
 /** The cluster bus has four bits for the election penalty. */
-export const GREATEST_HANDICAP = 15;
+export const MAX_ELECTION_PENALTY = 15;
 
-export const LONGEST_LEASE_MS = 250;
+export const MAX_LEASE_MS = 250;
 
 export const replicationDirectives = {
   replicaof: masterAddress({ alias: 'slaveof', immutable: true }),
@@ -39,14 +39,14 @@ export const replicationDirectives = {
   'durable-handicap': integer({
     default: 0,
     min: 0,
-    max: GREATEST_HANDICAP,
+    max: MAX_ELECTION_PENALTY,
     isLeftOutOfAll: true,
     isInternal: true,
   }),
   'durable-lease': integer({
     default: 50,
     min: 10,
-    max: LONGEST_LEASE_MS,
+    max: MAX_LEASE_MS,
     immutable: true,
     isLeftOutOfAll: true,
   }),

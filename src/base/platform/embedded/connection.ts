@@ -47,13 +47,13 @@ export class EmbeddedConnection implements Connection {
   private readonly outgoing: Flow;
   private innerIsClosed = false;
   /** Whether the real connection has been told to close. It then reports `onClose` itself. */
-  private innerEnds = false;
+  private isInnerClosing = false;
   private ownerPaused = false;
   private isReading = true;
   private awaitsDrain = false;
   /** After `end`, `destroy` or `reset` the owner only gets `onClose`. */
   private finished = false;
-  private closeTold = false;
+  private isCloseReported = false;
   private hasLostReplies = false;
   /** The error with which this class broke the connection. */
   private breakError: Error | null = null;
@@ -196,7 +196,7 @@ export class EmbeddedConnection implements Connection {
     this.outgoing.pump();
     if (this.outgoing.isEmpty) this.stopWaiting();
     this.incoming.pump();
-    this.tellDrained();
+    this.notifyDrained();
   }
 
   /** Closes the connection and drops everything that still waits. */
@@ -246,7 +246,7 @@ export class EmbeddedConnection implements Connection {
       else this.incoming.push({ kind: 'data', bytes: chunk });
     },
     onEnd: () => this.incoming.push({ kind: 'end' }),
-    onDrain: () => this.tellDrained(),
+    onDrain: () => this.notifyDrained(),
     onClose: (error) => {
       this.innerIsClosed = true;
       this.links.closed(this);
@@ -277,7 +277,7 @@ export class EmbeddedConnection implements Connection {
         if (this.target === null && this.losesReplies) {
           this.hasLostReplies = true;
         } else {
-          this.innerEnds = true;
+          this.isInnerClosing = true;
           this.inner?.[item.kind]();
         }
         break;
@@ -292,7 +292,7 @@ export class EmbeddedConnection implements Connection {
     if (item.kind === 'close') {
       this.links.remove(this);
       this.outgoing.clear();
-      this.tellClosed(this.breakError ?? item.error);
+      this.notifyClosed(this.breakError ?? item.error);
       return;
     }
     if (this.finished || !this.owner.isAlive) return;
@@ -327,7 +327,7 @@ export class EmbeddedConnection implements Connection {
       this.push({ kind: how });
       this.updateReading();
     }
-    if (!this.innerEnds) this.owner.post(() => this.tellClosed(null));
+    if (!this.isInnerClosing) this.owner.post(() => this.notifyClosed(null));
   }
 
   private push(item: FlowItem): void {
@@ -354,10 +354,10 @@ export class EmbeddedConnection implements Connection {
     this.incoming.clear();
     this.inner?.reset();
     this.links.remove(this);
-    this.owner.post(() => this.tellClosed(error));
+    this.owner.post(() => this.notifyClosed(error));
   }
 
-  private tellDrained(): void {
+  private notifyDrained(): void {
     if (!this.awaitsDrain || this.finished || this.bufferedBytes > 0) return;
     this.awaitsDrain = false;
     this.owner.post(() => {
@@ -365,9 +365,9 @@ export class EmbeddedConnection implements Connection {
     });
   }
 
-  private tellClosed(error: Error | null): void {
-    if (this.closeTold || !this.owner.isAlive) return;
-    this.closeTold = true;
+  private notifyClosed(error: Error | null): void {
+    if (this.isCloseReported || !this.owner.isAlive) return;
+    this.isCloseReported = true;
     this.finished = true;
     this.handler.onClose(error);
   }

@@ -65,9 +65,9 @@ export class EmbeddedProcess implements Platform, Owners {
   private stallTimer: Timer | null = null;
   /** Events that became due while the process was stopped or busy, in order. */
   private deferred: (() => void)[] = [];
-  private readonly ownTimers: EmbeddedTimers;
-  private readonly ownNetwork: EmbeddedNetwork;
-  private readonly ownFiles: FileDisk | null;
+  private readonly embeddedTimers: EmbeddedTimers;
+  private readonly embeddedNetwork: EmbeddedNetwork;
+  private readonly fileDisk: FileDisk | null;
   private readonly table: EmbeddedProcessTable;
 
   constructor(
@@ -80,11 +80,11 @@ export class EmbeddedProcess implements Platform, Owners {
     this.memory = machine.memory;
     this.hash = machine.hash;
     this.tls = machine.tls;
-    this.timers = this.ownTimers = new EmbeddedTimers(this, machine.timers);
-    this.network = this.ownNetwork = new EmbeddedNetwork(this, machine.network, options.links);
+    this.timers = this.embeddedTimers = new EmbeddedTimers(this, machine.timers);
+    this.network = this.embeddedNetwork = new EmbeddedNetwork(this, machine.network, options.links);
     this.processes = this.table = new EmbeddedProcessTable(this, machine.processes, options.workingDirectory);
-    this.ownFiles = options.fileSystem === null ? new FileDisk(this, machine.disk) : null;
-    this.disk = this.ownFiles ?? new ProcessDisk(this, options.fileSystem!);
+    this.fileDisk = options.fileSystem === null ? new FileDisk(this, machine.disk) : null;
+    this.disk = this.fileDisk ?? new ProcessDisk(this, options.fileSystem!);
     this.logs = this.createLogs();
   }
 
@@ -104,7 +104,7 @@ export class EmbeddedProcess implements Platform, Owners {
   pause(): void {
     if (!this.alive || this.paused) return;
     this.paused = true;
-    this.ownNetwork.ownerChanged();
+    this.embeddedNetwork.ownerChanged();
   }
 
   /** SIGCONT: events that became due meanwhile run now, in order. */
@@ -124,7 +124,7 @@ export class EmbeddedProcess implements Platform, Owners {
       this.stallTimer = null;
       this.runDeferred();
     });
-    this.ownNetwork.ownerChanged();
+    this.embeddedNetwork.ownerChanged();
   }
 
   /**
@@ -194,7 +194,7 @@ export class EmbeddedProcess implements Platform, Owners {
         this.runNow(code);
         this.deferred.shift();
       }
-      if (this.alive && !this.isSuspended) this.ownNetwork.ownerChanged();
+      if (this.alive && !this.isSuspended) this.embeddedNetwork.ownerChanged();
     });
   }
 
@@ -205,9 +205,9 @@ export class EmbeddedProcess implements Platform, Owners {
     this.stallTimer?.cancel();
     this.stallTimer = null;
     this.deferred = [];
-    this.ownTimers.cancelAll();
-    this.ownNetwork.abandon(how);
-    this.ownFiles?.closeAll();
+    this.embeddedTimers.cancelAll();
+    this.embeddedNetwork.abandon(how);
+    this.fileDisk?.closeAll();
     this.table.endChildren();
     this.machine.timers.endOfTurn(() => this.options.onExit(exit));
   }

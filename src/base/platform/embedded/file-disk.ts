@@ -38,7 +38,7 @@ export class FileDisk implements Disk {
     this.machine.open(this.absolutePath(path), mode, (error, file) => {
       if (file !== null) this.openFiles.add(file);
       if (!this.owner.isAlive) this.closeAll();
-      else this.owner.run(() => callback(error, file === null ? null : this.own(file)));
+      else this.owner.run(() => callback(error, file === null ? null : this.wrapFile(file)));
     });
   }
 
@@ -49,29 +49,29 @@ export class FileDisk implements Disk {
   }
 
   rename(from: string, to: string, callback: Done): void {
-    this.machine.rename(this.absolutePath(from), this.absolutePath(to), this.told(callback));
+    this.machine.rename(this.absolutePath(from), this.absolutePath(to), this.inOwnerProcess(callback));
   }
 
   unlink(path: string, callback: Done): void {
-    this.machine.unlink(this.absolutePath(path), this.told(callback));
+    this.machine.unlink(this.absolutePath(path), this.inOwnerProcess(callback));
   }
 
   removeTree(path: string, callback: Done): void {
-    this.machine.removeTree(this.absolutePath(path), this.told(callback));
+    this.machine.removeTree(this.absolutePath(path), this.inOwnerProcess(callback));
   }
 
   syncDirectory(path: string, callback: Done): void {
-    this.machine.syncDirectory(this.absolutePath(path), this.told(callback));
+    this.machine.syncDirectory(this.absolutePath(path), this.inOwnerProcess(callback));
   }
 
   replaceFile(path: string, content: NewContent, mode: number, callback: Done): void {
-    this.machine.replaceFile(this.absolutePath(path), content, mode, this.told(callback));
+    this.machine.replaceFile(this.absolutePath(path), content, mode, this.inOwnerProcess(callback));
   }
 
   openSync(path: string, mode: OpenMode, permissions?: number): FileHandle {
     const file = this.machine.openSync(this.absolutePath(path), mode, permissions);
     this.openFiles.add(file);
-    return this.own(file);
+    return this.wrapFile(file);
   }
 
   readFileSync(path: string): Buffer {
@@ -151,22 +151,22 @@ export class FileDisk implements Disk {
     this.openFiles.clear();
   }
 
-  private told(callback: Done): Done {
+  private inOwnerProcess(callback: Done): Done {
     return (error) => this.owner.run(() => callback(error));
   }
 
-  private own(file: FileHandle): FileHandle {
+  private wrapFile(file: FileHandle): FileHandle {
     return {
-      write: (bytes, callback) => file.write(bytes, this.told(callback)),
+      write: (bytes, callback) => file.write(bytes, this.inOwnerProcess(callback)),
       writeSync: (bytes, length) => file.writeSync(bytes, length),
       read: (maxBytes, callback) =>
         file.read(maxBytes, (error, bytes) => this.owner.run(() => callback(error, bytes))),
       seek: (position) => file.seek(position),
-      sync: (callback) => file.sync(this.told(callback)),
-      truncate: (sizeBytes, callback) => file.truncate(sizeBytes, this.told(callback)),
+      sync: (callback) => file.sync(this.inOwnerProcess(callback)),
+      truncate: (sizeBytes, callback) => file.truncate(sizeBytes, this.inOwnerProcess(callback)),
       close: (callback) => {
         this.openFiles.delete(file);
-        file.close(this.told(callback));
+        file.close(this.inOwnerProcess(callback));
       },
     };
   }

@@ -58,9 +58,9 @@ export class EmbeddedNetwork implements Network {
   }
 
   resolve(host: string, callback: ResolveCallback): Resolution {
-    const below = this.machine.resolve(host, (...answer) => {
+    const below = this.machine.resolve(host, (...result) => {
       this.resolutions.delete(below);
-      this.owner.run(() => callback(...answer));
+      this.owner.run(() => callback(...result));
     });
     this.resolutions.add(below);
     return {
@@ -99,10 +99,10 @@ export class EmbeddedNetwork implements Network {
       this.listeners.add(listener);
       if ('port' in listener.address) this.links.listens(this.owner.name, listener.address.port);
     }
-    this.owner.run(() => onReady(error, listener === null ? null : this.own(listener)));
+    this.owner.run(() => onReady(error, listener === null ? null : this.wrapListener(listener)));
   }
 
-  private own(listener: Listener): Listener {
+  private wrapListener(listener: Listener): Listener {
     const close = (): void => {
       this.listeners.delete(listener);
       listener.close();

@@ -29,7 +29,7 @@ export class AcceptBurst {
     readonly nowMs: () => number,
   ) {}
 
-  noteAccept(): void {
+  recordAccept(): void {
     this.isHolding = ++this.accepts > BURST_ACCEPTS;
     if (this.isScheduled) return;
     this.isScheduled = true;

@@ -7,7 +7,7 @@ const CONNECTIONS_PER_TURN = 8;
  * connections.
  */
 const STALE_MS = 200;
-const MOST_WAITING = 8192;
+const MAX_WAITING = 8192;
 
 export class AcceptQueue {
   private readonly waiting: { readonly begin: () => void; readonly sinceMs: number }[] = [];
@@ -20,14 +20,14 @@ export class AcceptQueue {
   enter(begin: () => void): void {
     const { waiting, burst } = this;
     if (waiting.length === 0 && !burst.isHolding) return begin();
-    if (waiting.push({ begin, sinceMs: burst.nowMs() }) > MOST_WAITING) waiting.shift()?.begin();
+    if (waiting.push({ begin, sinceMs: burst.nowMs() }) > MAX_WAITING) waiting.shift()?.begin();
   }
 
   private beginSome(): boolean {
     const { waiting } = this;
     for (let count = 0; count < CONNECTIONS_PER_TURN && waiting.length > 0; count++) {
-      const takesNewest = count > 0 && this.burst.nowMs() - waiting[0].sinceMs > STALE_MS;
-      (takesNewest ? waiting.pop() : waiting.shift())?.begin();
+      const prefersNewest = count > 0 && this.burst.nowMs() - waiting[0].sinceMs > STALE_MS;
+      (prefersNewest ? waiting.pop() : waiting.shift())?.begin();
     }
     return waiting.length > 0;
   }

@@ -12,10 +12,10 @@ import { writeSync, writevSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
-import { readToTheEnd } from './read-to-the-end-socket.js';
+import { readToTheEnd } from './read-before-close.js';
 import type { SocketLookUp } from './socket-look-up.js';
 import { socketName } from './socket-path.js';
-import { turnEnds } from './turn-ends.js';
+import { turnEnds } from './end-of-turn.js';
 import { mayGather, unwrittenOf } from './gathered-writes.js';
 
 /** Other runtimes imitate Node's handles, and their descriptors need not be those of the system. */
@@ -65,7 +65,7 @@ export function acceptConnection(
 ): Connection {
   // `onread` can only be given to a new socket, so the handle is moved to one. The old socket, now without a handle, is
   // destroyed to keep the server's count of open connections right.
-  const handle = takeHandle(accepted);
+  const handle = detachHandle(accepted);
   const connection = new NodeConnection(NO_OWNER_YET, readBuffer, localPath, (onread) => {
     return new Socket({ ...socketOptions(onread), handle, readable: true, writable: true } as SocketOptions);
   });
@@ -74,7 +74,7 @@ export function acceptConnection(
 }
 
 /** Detaches the handle from an accepted socket, and destroys the socket. */
-export function takeHandle(accepted: Socket): StreamHandle {
+export function detachHandle(accepted: Socket): StreamHandle {
   const internals = accepted as unknown as SocketInternals;
   const handle = internals._handle;
   if (!handle) throw new Error('this version of Node does not keep the handle of a socket in _handle');

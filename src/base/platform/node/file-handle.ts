@@ -4,7 +4,7 @@
  */
 import { close, fdatasync, ftruncate, read, truncate, write, writeSync, writev, writevSync } from 'node:fs';
 import type { FileHandle, OpenMode } from '../platform.js';
-import { turnEnds } from './turn-ends.js';
+import { turnEnds } from './end-of-turn.js';
 import { mayGather, unwrittenOf } from './gathered-writes.js';
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
@@ -14,12 +14,12 @@ const writeNow = writeSync;
 
 const NOTHING = Buffer.alloc(0);
 /** Node.js refuses to write 2 GiB or more in one call. */
-const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
+const MAX_BYTES_PER_CALL = 1024 * 1024 * 1024;
 /** The errors for a descriptor that lacks the right to change existing bytes. */
 const NO_WRITE_ACCESS = ['EPERM', 'EACCES', 'EBADF'];
 
 /** The maximum number of buffers in one system call. */
-const MOST_GATHERED = 256;
+const MAX_GATHERED_BUFFERS = 256;
 
 interface Write {
   readonly bytes: Buffer;
@@ -32,7 +32,7 @@ export class NodeFileHandle implements FileHandle {
   /** The writes of the last waiting operation, which further ones may join. */
   private gathered: Write[] | null = null;
   /** While {@link syncConcurrently} runs: the operation that waits for it, if there is one. */
-  private aside: { next: (() => void) | null } | null = null;
+  private concurrentSync: { next: (() => void) | null } | null = null;
   private position = 0;
   /** With O_APPEND the kernel chooses the position. */
   private readonly appends: boolean;
@@ -48,7 +48,7 @@ export class NodeFileHandle implements FileHandle {
   write(bytes: Buffer, callback: Done): void {
     // Writes are gathered, because each operation takes a turn of the event loop, so single writes would never catch up with an owner that
     // writes in each turn.
-    if (this.gathered !== null && this.gathered.length < MOST_GATHERED)
+    if (this.gathered !== null && this.gathered.length < MAX_GATHERED_BUFFERS)
       return void this.gathered.push({ bytes, callback });
     const writes = [{ bytes, callback }];
     const waits = this.busy;
@@ -62,7 +62,7 @@ export class NodeFileHandle implements FileHandle {
   writeSync(bytes: Buffer, length = bytes.length): void {
     for (let written = 0; written < length;) {
       const position = this.appends ? null : this.position;
-      const count = Math.min(length - written, MOST_BYTES_PER_CALL);
+      const count = Math.min(length - written, MAX_BYTES_PER_CALL);
       const byteCount = writeNow(this.descriptor, bytes, written, count, position);
       written += byteCount;
       this.position += byteCount;
@@ -110,12 +110,12 @@ export class NodeFileHandle implements FileHandle {
     );
   }
 
-  syncAside(callback: Done): void {
+  syncConcurrently(callback: Done): void {
     this.enqueueAfterSync(() => {
-      const aside: typeof this.aside = (this.aside = { next: null });
+      const concurrentSync: typeof this.concurrentSync = (this.concurrentSync = { next: null });
       fdatasync(this.descriptor, (error) => {
-        this.aside = null;
-        aside.next?.();
+        this.concurrentSync = null;
+        concurrentSync.next?.();
         callback(error);
       });
       this.finish(() => undefined);
@@ -147,10 +147,10 @@ export class NodeFileHandle implements FileHandle {
 
   /** Writes the rest again if the kernel accepts only a part, for example near the end of the disk. */
   private writeAll(writes: readonly Write[], first: number, writtenBytes: number): void {
-    const buffers = [writes[first].bytes.subarray(writtenBytes, writtenBytes + MOST_BYTES_PER_CALL)];
+    const buffers = [writes[first].bytes.subarray(writtenBytes, writtenBytes + MAX_BYTES_PER_CALL)];
     for (let i = first + 1, sizeBytes = buffers[0].length; i < writes.length; i++) {
       sizeBytes += writes[i].bytes.length;
-      if (sizeBytes >= MOST_BYTES_PER_CALL) break;
+      if (sizeBytes >= MAX_BYTES_PER_CALL) break;
       buffers.push(writes[i].bytes);
     }
     const done = (error: NodeJS.ErrnoException | null, byteCount: number): void => {
@@ -171,8 +171,8 @@ export class NodeFileHandle implements FileHandle {
 
   private enqueueAfterSync(operation: () => void): void {
     this.enqueue(() => {
-      if (this.aside === null) operation();
-      else this.aside.next = operation;
+      if (this.concurrentSync === null) operation();
+      else this.concurrentSync.next = operation;
     });
   }
 
@@ -187,10 +187,10 @@ export class NodeFileHandle implements FileHandle {
   }
 
   /** Starts the next operation before it calls the owner back, because the callback may take long. */
-  private finish(tellOwner: () => void): void {
+  private finish(notifyOwner: () => void): void {
     const next = this.waiting.shift();
     if (next === undefined) this.busy = false;
     else next();
-    tellOwner();
+    notifyOwner();
   }
 }

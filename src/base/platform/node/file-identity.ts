@@ -22,7 +22,7 @@ export function idOfOpenFile(descriptor: number): string {
  * The id includes the creation time, because inode numbers are reused immediately. It omits the device number, which changes between boots.
  */
 function idOf({ ino, birthtimeNs }: BigIntStats): string {
-  hasCreationTimes ??= tellsCreationTimes();
+  hasCreationTimes ??= reportsCreationTimes();
   return hasCreationTimes ? `${ino}:${birthtimeNs}` : String(ino);
 }
 
@@ -30,7 +30,7 @@ function idOf({ ino, birthtimeNs }: BigIntStats): string {
  * Whether creation times are reliable. Windows gives a file the creation time of the one that it replaces. Where Linux lacks statx(2), or a
  * container forbids it, Node reports the last change instead. This is detected on /proc, which has no creation time.
  */
-function tellsCreationTimes(): boolean {
+function reportsCreationTimes(): boolean {
   if (process.platform !== 'linux') return process.platform !== 'win32';
   const status = orNull(() => statSync('/proc/version', { bigint: true }));
   return status === null || status.birthtimeNs !== status.ctimeNs;

@@ -3,7 +3,7 @@ import { createHash, scryptSync } from 'node:crypto';
 import type { Digest, Hashing } from '../platform.js';
 
 /** Node.js accepts less than 2 GiB in one call. */
-const MOST_BYTES_PER_CALL = 1024 * 1024 * 1024;
+const MAX_BYTES_PER_CALL = 1024 * 1024 * 1024;
 const KEY_BYTES = 32;
 
 export class NodeHashing implements Hashing {
@@ -22,8 +22,8 @@ export class NodeHashing implements Hashing {
   sha1(bytes: string | Buffer): Buffer {
     const hash = createHash('sha1');
     if (typeof bytes === 'string') return hash.update(bytes, 'latin1').digest();
-    for (let at = 0; at < bytes.length; at += MOST_BYTES_PER_CALL) {
-      hash.update(bytes.subarray(at, at + MOST_BYTES_PER_CALL));
+    for (let at = 0; at < bytes.length; at += MAX_BYTES_PER_CALL) {
+      hash.update(bytes.subarray(at, at + MAX_BYTES_PER_CALL));
     }
     return hash.digest();
   }
@@ -33,8 +33,8 @@ class Sha256 implements Digest {
   private readonly hash = createHash('sha256');
 
   add(bytes: Buffer): this {
-    for (let at = 0; at < bytes.length; at += MOST_BYTES_PER_CALL) {
-      this.hash.update(bytes.subarray(at, at + MOST_BYTES_PER_CALL));
+    for (let at = 0; at < bytes.length; at += MAX_BYTES_PER_CALL) {
+      this.hash.update(bytes.subarray(at, at + MAX_BYTES_PER_CALL));
     }
     return this;
   }

@@ -1,5 +1,5 @@
 /** The HostProcess of a real process. */
-import { lockFolder, type LockOutcome } from './folder-lock.js';
+import { lockDirectory, type LockOutcome } from './directory-lock.js';
 
 import { spawn } from 'node:child_process';
 import { closeSync, readFileSync, writeSync } from 'node:fs';
@@ -29,8 +29,8 @@ class NodeHostProcess implements HostProcess {
     return readFileSync(0);
   }
 
-  lockFolder(path: string): LockOutcome {
-    return lockFolder(path);
+  lockDirectory(path: string): LockOutcome {
+    return lockDirectory(path);
   }
 
   setTitle(title: string): void {

@@ -7,11 +7,11 @@ import type { HttpHandler, HttpListener, HttpOptions } from '../http.js';
 import type { TlsServerSettings } from '../tls.js';
 
 /** A client with more than this much of a streaming body unread is disconnected. */
-const MOST_BUFFERED_BYTES = 8 * 1024 * 1024;
+const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /** Rejects with the system's error if the address cannot be bound. */
 export function listenForHttp(options: HttpOptions, handler: HttpHandler): Promise<HttpListener> {
-  const { host, port, tls, isIpv6Only, mostConnections = Infinity } = options;
+  const { host, port, tls, isIpv6Only, maxConnections = Infinity } = options;
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     respond(request, response, handler).catch((error: Error) => {
       if (response.headersSent) response.destroy();
@@ -23,7 +23,7 @@ export function listenForHttp(options: HttpOptions, handler: HttpHandler): Promi
   server.on('connection', (socket: Duplex) => {
     sockets.add(socket.once('close', () => sockets.delete(socket)));
     const [oldest] = sockets;
-    if (sockets.size > mostConnections) sockets.delete(oldest.destroy());
+    if (sockets.size > maxConnections) sockets.delete(oldest.destroy());
   });
   return new Promise((resolve, reject) => {
     server.on('error', reject).listen({ port, host, ipv6Only: isIpv6Only }, () => {
@@ -80,7 +80,7 @@ async function respond(
   if (typeof body !== 'function') return void response.end(body);
   if (request.method === 'HEAD' || request.socket.destroyed) return void response.end();
   const write = (text: string) =>
-    response.writableLength > MOST_BUFFERED_BYTES ? response.destroy() : response.write(text);
+    response.writableLength > MAX_BUFFERED_BYTES ? response.destroy() : response.write(text);
   response.on(
     'close',
     body(write, () => response.destroy()),

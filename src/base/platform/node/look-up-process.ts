@@ -6,7 +6,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { parse } from 'node:path';
-import type { AddressesCallback } from '../host-names.js';
+import type { AddressesCallback } from '../dns-cache.js';
 import { soon } from './event-loop.js';
 
 /**
@@ -33,7 +33,7 @@ fs.stat('.', () => {
 });
 `;
 
-type Answer = readonly [id: number, code: string | null, addresses: readonly string[]];
+type LookupResponse = readonly [id: number, code: string | null, addresses: readonly string[]];
 
 export interface Request {
   readonly name: string;
@@ -123,11 +123,11 @@ export class LookUpProcess {
       if (this.state === 'ended') return;
       // A library of the system may write to the same output.
       if (line === 'null') this.state = 'running';
-      else if (/^\[\d+,.*\]\]$/.test(line)) this.take(JSON.parse(line) as Answer);
+      else if (/^\[\d+,.*\]\]$/.test(line)) this.handleResponse(JSON.parse(line) as LookupResponse);
     }
   }
 
-  private take([id, code, addresses]: Answer): void {
+  private handleResponse([id, code, addresses]: LookupResponse): void {
     const request = this.requests.get(id);
     if (request === undefined) return;
     this.requests.delete(id);

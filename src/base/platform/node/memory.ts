@@ -4,7 +4,7 @@ import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { MemoryReadings } from '../platform.js';
-import { controlGroupLimitBytes } from './control-group.js';
+import { cgroupMemoryLimitBytes } from './cgroup.js';
 
 /** The limit of a running container can be changed, so it is read again after this time. */
 const LIMIT_VALID_MS = 5000;
@@ -48,7 +48,7 @@ export class NodeMemory implements MemoryReadings {
   limitBytes(): number {
     const nowMs = performance.now();
     if (nowMs - this.limitReadAtMs > LIMIT_VALID_MS) {
-      this.limit = Math.min(this.machine, controlGroupLimitBytes());
+      this.limit = Math.min(this.machine, cgroupMemoryLimitBytes());
       this.limitReadAtMs = nowMs;
     }
     return this.limit;

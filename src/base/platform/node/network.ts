@@ -3,7 +3,7 @@
  */
 import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
-import { HostNames } from '../host-names.js';
+import { DnsCache } from '../dns-cache.js';
 import { addressFamily, isNumericAddress } from '../numeric-address.js';
 import type {
   Address,
@@ -49,7 +49,7 @@ export class NodeNetwork implements Network {
   private readonly burst = new AcceptBurst(eventLoop.immediate, uptimeMs);
   private readonly accepted = new AcceptQueue(this.burst);
   private readonly handshakes = new HandshakeQueue(this.timers, this.burst);
-  private readonly names = new HostNames(systemLookUps.lookUp, this.timers, new NodeClock());
+  private readonly names = new DnsCache(systemLookUps.lookUp, this.timers, new NodeClock());
   /** Listeners and plain connections in the background do not keep the process alive. */
   private readonly isBackground: boolean;
 
@@ -77,13 +77,13 @@ export class NodeNetwork implements Network {
       if (options.tls === undefined || settings === null) {
         const begin = (): void => onConnection(acceptConnection(socket, this.readBuffer(), localPath));
         if (options.mayQueue?.(descriptorOf(socket)) !== true) return begin();
-        this.burst.noteAccept();
+        this.burst.recordAccept();
         this.accepted.enter(begin);
       } else if (options.tls.admits?.(descriptorOf(socket)) === false) {
         socket.destroy();
       } else {
         const { onFailure } = options.tls;
-        this.burst.noteAccept();
+        this.burst.recordAccept();
         acceptTlsConnection(
           { socket, settings, onConnection, onFailure },
           this.readBuffer(),
@@ -163,9 +163,9 @@ class NodeListener implements Listener {
   }
 }
 
-function boundAddress(server: Server, asked: Address): Address {
+function boundAddress(server: Server, requested: Address): Address {
   const bound = server.address();
-  if (bound === null || typeof bound === 'string') return asked;
+  if (bound === null || typeof bound === 'string') return requested;
   return { host: bound.address, port: bound.port };
 }
 

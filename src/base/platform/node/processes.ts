@@ -18,10 +18,10 @@ import type {
 } from '../platform.js';
 import { optimizeEarly } from './compiler-tiers.js';
 import { blockingSleep } from './blocking-sleep.js';
-import { controlGroupQuotaCores } from './control-group.js';
+import { cgroupCpuQuotaCores } from './cgroup.js';
 import { soon } from './event-loop.js';
 import { startedProgram, type StartedProgram } from './script-program.js';
-import { isRunning, watchScriptRunner } from './script-runner.js';
+import { isRunning, watchScriptRunner } from './package-manager-watch.js';
 import { ThreadWatchdog } from './watchdog.js';
 
 type ExitCallback = (error: Error | null, exit: ChildExit) => void;
@@ -98,7 +98,7 @@ export class NodeProcesses implements Processes {
   }
 
   cpuQuotaCores(): number {
-    return controlGroupQuotaCores();
+    return cgroupCpuQuotaCores();
   }
 
   cpuSeconds(): { user: number; system: number } {

@@ -15,7 +15,7 @@ export class NodeRandomness implements Randomness {
   private position = POOL_BYTES;
 
   fraction(): number {
-    const at = this.take(BYTES_PER_FRACTION);
+    const at = this.consume(BYTES_PER_FRACTION);
     return (this.view.getUint32(at, true) * 2 ** 16 + this.view.getUint16(at + 4, true)) / FRACTION_RANGE;
   }
 
@@ -31,14 +31,14 @@ export class NodeRandomness implements Randomness {
     let text = '';
     while (text.length < length) {
       const byteCount = Math.min(Math.ceil((length - text.length) / 2), POOL_BYTES);
-      const start = this.take(byteCount);
+      const start = this.consume(byteCount);
       text += this.pool.toString('hex', start, start + byteCount);
     }
     return text.slice(0, length);
   }
 
   /** Returns the position of that many unused bytes in the pool. */
-  private take(byteCount: number): number {
+  private consume(byteCount: number): number {
     if (this.position + byteCount > POOL_BYTES) {
       randomFillSync(this.pool);
       this.position = 0;

@@ -4,11 +4,11 @@
 const READ_BUFFER_BYTES = 64 * 1024;
 const LARGE_READ_BUFFER_BYTES = 512 * 1024;
 /** Views below this length are cached, because creating one would be a noticeable part of the cost of a short request. */
-const KEPT_VIEW_BYTES = 2048;
+const MAX_CACHED_VIEW_BYTES = 2048;
 
 export class ReadBuffer {
   readonly bytes: Buffer;
-  private readonly views = new Array<Buffer | undefined>(KEPT_VIEW_BYTES);
+  private readonly views = new Array<Buffer | undefined>(MAX_CACHED_VIEW_BYTES);
   private largeBuffer: ReadBuffer | null = null;
 
   constructor(sizeBytes = READ_BUFFER_BYTES) {
@@ -26,7 +26,7 @@ export class ReadBuffer {
 
   /** The bytes of the last read. */
   filled(length: number): Buffer {
-    if (length >= KEPT_VIEW_BYTES) return this.bytes.subarray(0, length);
+    if (length >= MAX_CACHED_VIEW_BYTES) return this.bytes.subarray(0, length);
     return (this.views[length] ??= this.bytes.subarray(0, length));
   }
 }

@@ -19,7 +19,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { bytesFor } from '../new-content.js';
+import { bytesFor } from '../replacement-content.js';
 import type { NewContent } from '../platform.js';
 import { soon } from './event-loop.js';
 import { idOfOpenFile } from './file-identity.js';
@@ -115,12 +115,12 @@ export function syncDirectory(path: string, callback: Done): void {
   try {
     descriptor = openSync(path, 'r');
   } catch (error) {
-    soon(callback, unlessImpossible(error as NodeJS.ErrnoException));
+    soon(callback, ignoreUnsupported(error as NodeJS.ErrnoException));
     return;
   }
   fsync(descriptor, (error) => {
     closeSync(descriptor);
-    callback(error === null ? null : unlessImpossible(error));
+    callback(error === null ? null : ignoreUnsupported(error));
   });
 }
 
@@ -130,13 +130,13 @@ function syncDirectorySync(path: string): void {
     descriptor = openSync(path, 'r');
     fsyncSync(descriptor);
   } catch (error) {
-    if (unlessImpossible(error as NodeJS.ErrnoException) !== null) throw error;
+    if (ignoreUnsupported(error as NodeJS.ErrnoException) !== null) throw error;
   } finally {
     if (descriptor !== null) closeSync(descriptor);
   }
 }
 
-function unlessImpossible(error: NodeJS.ErrnoException): NodeJS.ErrnoException | null {
+function ignoreUnsupported(error: NodeJS.ErrnoException): NodeJS.ErrnoException | null {
   return NO_DIRECTORY_SYNC.includes(error.code ?? '') ? null : error;
 }
 

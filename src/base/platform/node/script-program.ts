@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 
-const LONGEST_HEAD_BYTES = 512;
+const MAX_HEAD_BYTES = 512;
 /** The flags for Node are in the first line, or in a second line that `sh` runs. */
 const HEADS_OF_SCRIPTS_FOR_NODE = [
   /^#!(?:\/usr\/bin\/env (?:-S )?|\S*\/)node((?: --\S*)*)(?:\r?\n|$)/,
@@ -31,7 +31,7 @@ export function startedProgram(path: string, args: readonly string[]): StartedPr
 
 /** The beginning of a file, or an empty string if it cannot be read. The system then reports the reason at the start. */
 function headOf(path: string): string {
-  const bytes = Buffer.alloc(LONGEST_HEAD_BYTES);
+  const bytes = Buffer.alloc(MAX_HEAD_BYTES);
   let descriptor: number;
   try {
     descriptor = openSync(path, 'r');

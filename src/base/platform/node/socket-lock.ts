@@ -11,7 +11,7 @@ import { basename, dirname, join } from 'node:path';
 import { isSystemError } from '../system-errors.js';
 
 /** The lowest limit of all systems for the path of a socket. */
-const MOST_PATH_BYTES = 103;
+const MAX_PATH_BYTES = 103;
 /** The socket is open to everyone, because the directory's permissions decide who may probe it. */
 const SOCKET_MODE = 0o666;
 /**
@@ -23,22 +23,22 @@ const PROBE = `for (const name of process.argv.slice(1)) {
   link.on('error', ({ code }) => ['ECONNREFUSED', 'ENOENT'].includes(code) && console.log(name));
 }`;
 
-export interface OwnSocket {
+export interface LockSocket {
   readonly name: string;
   release(): void;
 }
 
 /** Listens on a socket next to a lock file until this process exits. Returns null if the directory does not support sockets. */
-export function listenBeside(lockPath: string): OwnSocket | null {
-  const folder = dirname(lockPath);
+export function listenOnLockSocket(lockPath: string): LockSocket | null {
+  const directory = dirname(lockPath);
   const name = `${basename(lockPath)}.${randomBytes(6).toString('hex')}`;
-  const [path, earlyName] = [join(folder, name), `.${name}`];
+  const [path, earlyName] = [join(directory, name), `.${name}`];
   // Errors are ignored: a failure to listen shows in `listening`, and a peer that cannot be accepted has still seen the lock.
-  const server = createServer((visitor) => visitor.destroy()).on('error', () => undefined);
+  const server = createServer((peer) => peer.destroy()).on('error', () => undefined);
   let descriptor: number | null = null;
   try {
-    const early = join(folder, earlyName);
-    if (Buffer.byteLength(early) > MOST_PATH_BYTES) descriptor = openSync(folder, 'r');
+    const early = join(directory, earlyName);
+    if (Buffer.byteLength(early) > MAX_PATH_BYTES) descriptor = openSync(directory, 'r');
     server.listen({
       path: descriptor === null ? early : `/proc/self/fd/${descriptor}/${earlyName}`,
       exclusive: true,
@@ -66,26 +66,26 @@ export function listenBeside(lockPath: string): OwnSocket | null {
 }
 
 /** Whether another process listens beside the lock file. Removes the sockets of processes that have ended. */
-export function hasOtherListener(lockPath: string, own: OwnSocket | null): boolean {
-  const folder = dirname(lockPath);
-  const names = socketsIn(folder).filter(
-    (name) => name.startsWith(`${basename(lockPath)}.`) && name !== own?.name,
+export function hasOtherListener(lockPath: string, localSocket: LockSocket | null): boolean {
+  const directory = dirname(lockPath);
+  const names = socketsIn(directory).filter(
+    (name) => name.startsWith(`${basename(lockPath)}.`) && name !== localSocket?.name,
   );
   if (names.length === 0) return false;
   const { status, stdout } = spawnSync(process.execPath, ['-e', PROBE, ...names], {
-    cwd: folder,
+    cwd: directory,
     env: { ...process.env, NODE_OPTIONS: '' },
     encoding: 'utf8',
   });
   const dead = status === 0 ? names.filter((name) => stdout.split('\n').includes(name)) : [];
-  for (const name of dead) removeIfPossible(join(folder, name));
+  for (const name of dead) removeIfPossible(join(directory, name));
   return dead.length < names.length;
 }
 
 /** Returns no sockets if the directory cannot be read. The next code that uses the directory reports that error. */
-function socketsIn(folder: string): string[] {
+function socketsIn(directory: string): string[] {
   try {
-    return readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
+    return readdirSync(directory, { withFileTypes: true }).flatMap((entry) =>
       entry.isSocket() ? entry.name : [],
     );
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Lets one outgoing socket get its addresses from {@link DnsCache}. The socket keeps the host name, which TLS checks. */
 import type { LookupFunction, Socket } from 'node:net';
-import { movedError, type HostNames } from '../host-names.js';
+import { movedError, type DnsCache } from '../dns-cache.js';
 import { addressFamily } from '../numeric-address.js';
 import type { Resolution } from '../platform.js';
 
@@ -9,7 +9,7 @@ export class SocketLookUp {
   private resolution: Resolution | null = null;
 
   constructor(
-    private readonly names: HostNames,
+    private readonly names: DnsCache,
     private readonly sourceAddress = '',
   ) {}
 

@@ -6,7 +6,7 @@
  */
 import dns from 'node:dns';
 import { basename } from 'node:path';
-import type { AddressesCallback, LookUp } from '../host-names.js';
+import type { AddressesCallback, LookUp } from '../dns-cache.js';
 import { addressFamily } from '../numeric-address.js';
 import type { Timer } from '../platform.js';
 import { soon } from './event-loop.js';
@@ -30,8 +30,8 @@ export class SystemLookUps {
   readonly lookUp: LookUp = (name, callback) => {
     // The system resolves `localhost` without a name server.
     const child = name === 'localhost' ? null : this.processWithRoom();
-    if (child === null) lookUpHere({ name, callback });
-    else child.lookUp({ name, callback: inNodesOrder(callback) });
+    if (child === null) lookUpInProcess({ name, callback });
+    else child.lookUp({ name, callback: inDnsResultOrder(callback) });
   };
 
   private processWithRoom(): LookUpProcess | null {
@@ -53,7 +53,7 @@ export class SystemLookUps {
           this.processes.delete(child);
           if (unstarted === null) return;
           this.pauseStarts();
-          unstarted.forEach(lookUpHere);
+          unstarted.forEach(lookUpInProcess);
         },
       });
     } catch {
@@ -79,7 +79,7 @@ export class SystemLookUps {
   }
 }
 
-function lookUpHere({ name, callback }: Request): void {
+function lookUpInProcess({ name, callback }: Request): void {
   try {
     dns.lookup(name, { all: true }, (error, found) =>
       callback(error, error === null ? found.map(({ address }) => address) : []),
@@ -91,7 +91,7 @@ function lookUpHere({ name, callback }: Request): void {
 }
 
 /** Applies this process's `--dns-result-order`. Node 20.0 does not expose that setting. */
-function inNodesOrder(callback: AddressesCallback): AddressesCallback {
+function inDnsResultOrder(callback: AddressesCallback): AddressesCallback {
   const order: string = 'getDefaultResultOrder' in dns ? dns.getDefaultResultOrder() : 'verbatim';
   if (order === 'verbatim') return callback;
   const sign = order === 'ipv4first' ? 1 : -1;

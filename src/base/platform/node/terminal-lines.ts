@@ -4,7 +4,7 @@ import type { LineOptions, LineSource } from '../terminal.js';
 import { Keystrokes, type KeyboardInput } from './keystrokes.js';
 
 export function openLines(options: LineOptions, isTerminal: boolean): LineSource {
-  return isTerminal ? new TypedLines(options, process) : new PipedLines();
+  return isTerminal ? new TerminalLines(options, process) : new PipedLines();
 }
 
 /** The streams of a terminal. Tests use others than those of the process. */
@@ -36,7 +36,7 @@ class LineQueue {
     this.waiting = null;
     if (waiting === null) this.lines.push(line);
     else waiting(line);
-    this.tellListener();
+    this.notifyListener();
   }
 
   end(): void {
@@ -44,10 +44,10 @@ class LineQueue {
     const { waiting } = this;
     this.waiting = null;
     waiting?.(null);
-    this.tellListener();
+    this.notifyListener();
   }
 
-  private tellListener(): void {
+  private notifyListener(): void {
     const { listener } = this;
     this.listener = null;
     listener?.();
@@ -116,7 +116,7 @@ const SAVE_CURSOR = '\x1b7';
 const RESTORE_CURSOR = '\x1b8';
 
 /** Reads lines from a terminal, with editing, history, completion with Tab, and a hint behind the line. */
-export class TypedLines implements LineSource {
+export class TerminalLines implements LineSource {
   private readonly queue = new LineQueue();
   private readonly keys: Keystrokes;
   private readonly editor: Interface;
@@ -146,7 +146,7 @@ export class TypedLines implements LineSource {
       if (newest !== undefined && !options.isRemembered(bytesOf(newest))) history.shift();
     });
     this.editor.on('line', (line) => {
-      this.takeKeys(false);
+      this.captureKeys(false);
       this.queue.put(bytesOf(line));
     });
     this.editor.on('SIGINT', () => this.interrupted());
@@ -156,7 +156,7 @@ export class TypedLines implements LineSource {
 
   next(prompt: string, callback: LineCallback): void {
     this.editor.setPrompt(textOf(prompt));
-    this.takeKeys(true);
+    this.captureKeys(true);
     // The key that triggered this prompt is the beginning of the line.
     this.editor.prompt(true);
     this.isAwaitingLine = true;
@@ -173,10 +173,10 @@ export class TypedLines implements LineSource {
     };
     const stop = (): void => {
       this.keys.off('keypress', onKeypress);
-      this.takeKeys(false);
+      this.captureKeys(false);
     };
     this.keys.on('keypress', onKeypress);
-    this.takeKeys(true);
+    this.captureKeys(true);
     return stop;
   }
 
@@ -200,9 +200,9 @@ export class TypedLines implements LineSource {
    * Switches between reading keys here and leaving them to the terminal, which echoes them and turns Ctrl-C into a
    * signal.
    */
-  private takeKeys(isTaking: boolean): void {
-    this.keys.setRawMode(isTaking);
-    if (isTaking) this.editor.resume();
+  private captureKeys(isCapturing: boolean): void {
+    this.keys.setRawMode(isCapturing);
+    if (isCapturing) this.editor.resume();
     else this.editor.pause();
   }
 

@@ -4,10 +4,10 @@
  */
 import type { Timer, Timers, TurnEnd } from '../platform.js';
 import { eventLoop, uptimeMs } from './event-loop.js';
-import { turnEnds } from './turn-ends.js';
+import { turnEnds } from './end-of-turn.js';
 
 /** Node turns longer delays into 1 ms, so longer waits consist of several steps. */
-const LONGEST_DELAY_MS = 2 ** 31 - 1;
+const MAX_DELAY_MS = 2 ** 31 - 1;
 /** Delays of at least this length get an extra millisecond, which is cheaper than waking up too early and then again. */
 const LONG_DELAY_MS = 500;
 
@@ -29,7 +29,7 @@ class OneShotTimer implements Timer {
   }
 
   private wait(delayMs: number): Timer {
-    const stepMs = Math.min(Math.ceil(delayMs) + (delayMs >= LONG_DELAY_MS ? 1 : 0), LONGEST_DELAY_MS);
+    const stepMs = Math.min(Math.ceil(delayMs) + (delayMs >= LONG_DELAY_MS ? 1 : 0), MAX_DELAY_MS);
     return eventLoop.timeout(stepMs, () => this.fire(), this.isBackground);
   }
 
@@ -53,7 +53,7 @@ export class NodeTimers implements Timers {
   }
 
   every(intervalMs: number, callback: () => void): Timer {
-    return eventLoop.interval(Math.min(intervalMs, LONGEST_DELAY_MS), callback, this.isBackground);
+    return eventLoop.interval(Math.min(intervalMs, MAX_DELAY_MS), callback, this.isBackground);
   }
 
   endOfTurn(callback: TurnEnd, mayBeEarly = false): void {

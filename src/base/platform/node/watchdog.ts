@@ -4,11 +4,11 @@ import { Worker } from 'node:worker_threads';
 import type { Watchdog, WatchdogOptions } from '../platform.js';
 
 const TEXT_BYTES = 160;
-const LOOKS_PER_PERIOD = 5;
-const FIRST_PULSE_LOOK = 2;
+const CHECKS_PER_PERIOD = 5;
+const FIRST_HEARTBEAT_CHECK = 2;
 const IDLE = 0;
 /** The serial numbers of the pieces of work wrap here, to stay small integers for V8. */
-const MOST_NUMBERS = 2 ** 30 - 1;
+const MAX_WORK_NUMBER = 2 ** 30 - 1;
 
 /**
  * The source of the watchdog thread. It counts its own checks instead of elapsed time, because a process that was frozen has not been
@@ -16,7 +16,7 @@ const MOST_NUMBERS = 2 ** 30 - 1;
  */
 const THREAD = `
 Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { parentPort, workerData }]) => {
-  const { path, pulsePath, lookMs, state } = workerData;
+  const { path, heartbeatPath, lookMs, state } = workerData;
   const texts = Buffer.from(workerData.texts.buffer);
   const text = (index) => texts.latin1Slice(index * ${TEXT_BYTES}, index * ${TEXT_BYTES} + state[index + 1]);
   let seen = ${IDLE};
@@ -27,25 +27,25 @@ Promise.all([import('node:fs'), import('node:worker_threads')]).then(([fs, { par
   while (Atomics.wait(sleeper, 0, 0, lookMs) === 'timed-out') {
     const command = Atomics.load(state, 0);
     const work = command || Atomics.load(state, 3);
-    const wasWritten = looks >= ${LOOKS_PER_PERIOD};
+    const wasWritten = looks >= ${CHECKS_PER_PERIOD};
     looks = work === seen && work !== ${IDLE} ? looks + 1 : 0;
     seen = work;
     try {
-      if (looks >= ${FIRST_PULSE_LOOK}) {
+      if (looks >= ${FIRST_HEARTBEAT_CHECK}) {
         // Overwritten in place, because truncation can wait for the journal of a busy disk.
-        pulseFile ??= fs.openSync(pulsePath, 'w');
+        pulseFile ??= fs.openSync(heartbeatPath, 'w');
         fs.writeSync(pulseFile, work + ' ' + Math.round(looks * lookMs) + '\\n', 0);
       } else if (pulseFile !== null) {
         const file = pulseFile;
         pulseFile = null;
         fs.closeSync(file);
-        fs.rmSync(pulsePath, { force: true });
+        fs.rmSync(heartbeatPath, { force: true });
       }
-      if (looks === ${LOOKS_PER_PERIOD} && command !== ${IDLE})
+      if (looks === ${CHECKS_PER_PERIOD} && command !== ${IDLE})
         fs.writeFileSync(path, text(0) + ' ' + text(1) + ' #' + state[4] + '/' + state[5] + '\\n', 'latin1');
       else if (wasWritten && looks === 0) fs.rmSync(path, { force: true });
     } catch (error) {
-      if (looks <= ${LOOKS_PER_PERIOD}) parentPort.postMessage(error);
+      if (looks <= ${CHECKS_PER_PERIOD}) parentPort.postMessage(error);
     }
   }
 });
@@ -61,15 +61,15 @@ export class ThreadWatchdog implements Watchdog {
   private count = 0;
 
   constructor(private readonly options: WatchdogOptions) {
-    const { path, pulsePath, periodMs, onError } = options;
+    const { path, heartbeatPath, periodMs, onError } = options;
     this.thread = new Worker(THREAD, {
       eval: true,
       env: {},
       execArgv: [],
       workerData: {
         path,
-        pulsePath,
-        lookMs: periodMs / LOOKS_PER_PERIOD,
+        heartbeatPath,
+        lookMs: periodMs / CHECKS_PER_PERIOD,
         state: this.state,
         texts: this.texts,
       },
@@ -96,8 +96,8 @@ export class ThreadWatchdog implements Watchdog {
     this.state[0] = IDLE;
   }
 
-  setPulsing(isPulsing: boolean): void {
-    this.state[3] = isPulsing ? this.nextNumber() : IDLE;
+  setHeartbeating(isHeartbeating: boolean): void {
+    this.state[3] = isHeartbeating ? this.nextNumber() : IDLE;
   }
 
   close(): void {
@@ -105,7 +105,7 @@ export class ThreadWatchdog implements Watchdog {
     this.leave();
     void this.thread.terminate();
     this.useFile((path) => rmSync(path, { force: true }));
-    this.useFile(() => rmSync(this.options.pulsePath, { force: true }));
+    this.useFile(() => rmSync(this.options.heartbeatPath, { force: true }));
   }
 
   private readonly onExit = (code: number): void => {
@@ -116,7 +116,7 @@ export class ThreadWatchdog implements Watchdog {
   };
 
   private nextNumber(): number {
-    return (this.count = (this.count % MOST_NUMBERS) + 1);
+    return (this.count = (this.count % MAX_WORK_NUMBER) + 1);
   }
 
   private useFile(use: (path: string) => void): void {

@@ -43,7 +43,7 @@ export class VirtualHost {
   /** Switches a machine without processes off in an orderly way, so its disk loses nothing. */
   switchOff(): void {
     this.powered = false;
-    this.disk.noteBoot();
+    this.disk.recordBoot();
   }
 
   powerOn(): void {

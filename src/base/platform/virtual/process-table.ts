@@ -50,7 +50,7 @@ export class ProcessTable implements Processes {
   ): ChildProcess | null {
     const { owner } = this;
     if (!owner.isAlive) return null;
-    const request = new SpawnRequest(owner, owner.world.takePid(), path, args, options, onExit);
+    const request = new SpawnRequest(owner, owner.world.allocatePid(), path, args, options, onExit);
     if (owner.world.onSpawn === null) request.fail(systemError('ENOENT', 'spawn', path));
     else owner.world.onSpawn(request);
     return request;
@@ -95,7 +95,7 @@ export class ProcessTable implements Processes {
   }
 
   /** Sends a signal to its listeners. Returns false if the signal ends the process. */
-  tellListeners(signal: NodeJS.Signals): boolean {
+  notifyListeners(signal: NodeJS.Signals): boolean {
     const listeners = this.listeners.get(signal);
     if (listeners === undefined || listeners.size === 0) return IGNORED_SIGNALS.has(signal);
     for (const listener of [...listeners]) listener();

@@ -252,12 +252,12 @@ export class VirtualProcess implements Platform, DiskOwner {
     }
   }
 
-  takeDescriptor(): number {
+  allocateDescriptor(): number {
     return this.nextDescriptor++;
   }
 
   private receive(signal: NodeJS.Signals): void {
-    if (this.table.tellListeners(signal)) return;
+    if (this.table.notifyListeners(signal)) return;
     this.end({ kind: 'killed', signal });
     for (const connection of this.connections) connection.abandon('close');
     this.closeAll();

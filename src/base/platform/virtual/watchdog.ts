@@ -4,7 +4,7 @@ import type { VirtualProcess } from './virtual-process.js';
 import type { ProcessEvent } from './world.js';
 
 const CHECKS_PER_PERIOD = 5;
-const FIRST_PULSE_CHECK = 2;
+const FIRST_HEARTBEAT_CHECK = 2;
 
 interface Work {
   readonly number: number;
@@ -17,8 +17,8 @@ interface Work {
 
 export class VirtualWatchdog implements Watchdog {
   private running: { readonly work: Work; readonly firstCheck: ProcessEvent } | null = null;
-  private isPulsing = false;
-  private pulsingSinceMs = 0;
+  private isHeartbeating = false;
+  private heartbeatingSinceMs = 0;
   private count = 0;
 
   constructor(
@@ -27,7 +27,7 @@ export class VirtualWatchdog implements Watchdog {
   ) {}
 
   enter(what: string, forWhom: string): void {
-    this.settlePulses();
+    this.scheduleHeartbeats();
     const work = this.newWork(`${what} ${forWhom}`, this.owner.nowMs, Infinity);
     this.running = { work, firstCheck: this.watch(work) };
   }
@@ -38,17 +38,17 @@ export class VirtualWatchdog implements Watchdog {
 
   leave(): void {
     const { owner, running } = this;
-    this.settlePulses();
+    this.scheduleHeartbeats();
     this.running = null;
     if (running === null) return;
     running.work.endMs = owner.nowMs;
-    if (this.hasPulsedSince(running.work.beganMs)) this.removeFilesAfterWork();
+    if (this.hasHeartbeatSince(running.work.beganMs)) this.removeFilesAfterWork();
     else owner.world.cancel(running.firstCheck);
   }
 
-  setPulsing(isPulsing: boolean): void {
-    this.settlePulses();
-    this.isPulsing = isPulsing;
+  setHeartbeating(isHeartbeating: boolean): void {
+    this.scheduleHeartbeats();
+    this.isHeartbeating = isHeartbeating;
   }
 
   close(): void {
@@ -56,10 +56,10 @@ export class VirtualWatchdog implements Watchdog {
   }
 
   /** Schedules the heartbeats, up to now, of the work that has no description. */
-  private settlePulses(): void {
-    const beganMs = this.pulsingSinceMs;
-    this.pulsingSinceMs = this.owner.nowMs;
-    if (!this.isPulsing || this.running !== null || !this.hasPulsedSince(beganMs)) return;
+  private scheduleHeartbeats(): void {
+    const beganMs = this.heartbeatingSinceMs;
+    this.heartbeatingSinceMs = this.owner.nowMs;
+    if (!this.isHeartbeating || this.running !== null || !this.hasHeartbeatSince(beganMs)) return;
     this.watch(this.newWork(null, beganMs, this.owner.nowMs));
     this.removeFilesAfterWork();
   }
@@ -72,13 +72,13 @@ export class VirtualWatchdog implements Watchdog {
     return { number: ++this.count, description, beganMs, digests: '0/0', endMs };
   }
 
-  private hasPulsedSince(beganMs: number): boolean {
-    return this.owner.nowMs >= beganMs + FIRST_PULSE_CHECK * this.checkMs;
+  private hasHeartbeatSince(beganMs: number): boolean {
+    return this.owner.nowMs >= beganMs + FIRST_HEARTBEAT_CHECK * this.checkMs;
   }
 
   private watch(work: Work): ProcessEvent {
-    return this.at(work.beganMs + FIRST_PULSE_CHECK * this.checkMs, () =>
-      this.check(work, FIRST_PULSE_CHECK),
+    return this.at(work.beganMs + FIRST_HEARTBEAT_CHECK * this.checkMs, () =>
+      this.check(work, FIRST_HEARTBEAT_CHECK),
     );
   }
 
@@ -87,14 +87,14 @@ export class VirtualWatchdog implements Watchdog {
     if (world.nowMs >= work.endMs) return;
     this.at(world.nowMs + this.checkMs, () => this.check(work, isPaused ? checks : checks + 1));
     if (isPaused) return;
-    host.disk.put(this.options.pulsePath, `${work.number} ${Math.round(checks * this.checkMs)}\n`);
+    host.disk.put(this.options.heartbeatPath, `${work.number} ${Math.round(checks * this.checkMs)}\n`);
     if (checks === CHECKS_PER_PERIOD && work.description !== null)
       host.disk.put(this.options.path, `${work.description} #${work.digests}\n`);
   }
 
   private removeFilesAfterWork(): void {
     const { disk } = this.owner.host;
-    for (const path of [this.options.path, this.options.pulsePath])
+    for (const path of [this.options.path, this.options.heartbeatPath])
       this.at(this.owner.nowMs, () => disk.status(path) !== null && disk.removeTree(path));
   }
 

@@ -47,7 +47,7 @@ export interface WorldOptions {
 /** The first moment of 2024, UTC. */
 const DEFAULT_START_MS = 1_704_067_200_000;
 /** More events than this at one moment mean that the code under test runs in a loop in which no time passes. */
-const EVENTS_PER_MOMENT_LIMIT = 1_000_000;
+const MAX_EVENTS_PER_INSTANT = 1_000_000;
 const FIRST_PID = 1000;
 
 export class VirtualWorld {
@@ -80,7 +80,7 @@ export class VirtualWorld {
   private nextPid = FIRST_PID;
   private incarnations = 0;
   private hostCount = 0;
-  private eventsAtThisMoment = 0;
+  private eventsAtThisInstant = 0;
 
   constructor(options: WorldOptions = {}) {
     this.options = options;
@@ -142,7 +142,7 @@ export class VirtualWorld {
     const host = this.host(options.host ?? name);
     host.powerOn();
     const incarnation = ++this.incarnations;
-    const process = new VirtualProcess(this, host, name, this.takePid(), incarnation, options);
+    const process = new VirtualProcess(this, host, name, this.allocatePid(), incarnation, options);
     this.processes.set(name, process);
     host.processes.add(process);
     return process;
@@ -161,7 +161,8 @@ export class VirtualWorld {
   /** Advances the time and runs all events that are due until then, in order. */
   advance(ms: number): void {
     const endMs = this.currentMs + ms;
-    for (let next = this.queue.popDue(endMs); next !== null; next = this.queue.popDue(endMs)) this.take(next);
+    for (let next = this.queue.popDue(endMs); next !== null; next = this.queue.popDue(endMs))
+      this.runEvent(next);
     this.moveTo(endMs);
   }
 
@@ -189,15 +190,15 @@ export class VirtualWorld {
   step(): boolean {
     const event = this.queue.popDue(Infinity);
     if (event === null) return false;
-    this.take(event);
+    this.runEvent(event);
     return true;
   }
 
-  private take(event: ProcessEvent): void {
+  private runEvent(event: ProcessEvent): void {
     this.moveTo(event.timeMs);
-    if (++this.eventsAtThisMoment > EVENTS_PER_MOMENT_LIMIT) {
+    if (++this.eventsAtThisInstant > MAX_EVENTS_PER_INSTANT) {
       throw new Error(
-        `more than ${EVENTS_PER_MOMENT_LIMIT} events at ${this.currentMs} ms: time does not advance`,
+        `more than ${MAX_EVENTS_PER_INSTANT} events at ${this.currentMs} ms: time does not advance`,
       );
     }
     this.onEvent?.(event);
@@ -237,7 +238,7 @@ export class VirtualWorld {
   }
 
   /** Returns an unused process id. */
-  takePid(): number {
+  allocatePid(): number {
     return this.nextPid++;
   }
 
@@ -253,6 +254,6 @@ export class VirtualWorld {
   private moveTo(timeMs: number): void {
     if (timeMs === this.currentMs) return;
     this.currentMs = timeMs;
-    this.eventsAtThisMoment = 0;
+    this.eventsAtThisInstant = 0;
   }
 }

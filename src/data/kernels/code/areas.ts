@@ -6,7 +6,7 @@ const KIB = 1024;
 const SLACK_BYTES = KIB;
 
 /** The longest string that is compressed or expanded, and the longest listpack that is read. */
-export const LONGEST_STRING = 66 * KIB;
+export const MAX_STRING = 66 * KIB;
 /** The maximum number of bytes that are copied in for one call. */
 export const STAGE_BYTES = 160 * KIB;
 export const WINDOW_BYTES = 384 * KIB;
@@ -23,22 +23,22 @@ export const STAGE = NAME_TABLE + 16 * KIB;
 export const WINDOW = STAGE + STAGE_BYTES + SLACK_BYTES;
 export const EXPANDED = WINDOW + WINDOW_BYTES + SLACK_BYTES;
 /** Eight bytes for each element of a listpack, which has at least two. */
-export const ELEMENTS = EXPANDED + LONGEST_STRING + SLACK_BYTES;
+export const ELEMENTS = EXPANDED + MAX_STRING + SLACK_BYTES;
 /** The area for a value in packed form. No element grows to more than five times its size. */
-export const PACKED = ELEMENTS + 4 * LONGEST_STRING + SLACK_BYTES;
+export const PACKED = ELEMENTS + 4 * MAX_STRING + SLACK_BYTES;
 
 /** A listpack that is being written. No element grows to more than four times its size. */
-export const LISTPACK = PACKED + 5 * LONGEST_STRING + SLACK_BYTES;
+export const LISTPACK = PACKED + 5 * MAX_STRING + SLACK_BYTES;
 export const COMPRESSED = LISTPACK + 4 * STAGE_BYTES + SLACK_BYTES;
 
 /** The union of some HyperLogLogs, in the dense encoding. */
-export const UNION = COMPRESSED + 2 * LONGEST_STRING + SLACK_BYTES;
+export const UNION = COMPRESSED + 2 * MAX_STRING + SLACK_BYTES;
 
 /** A reply of DUMP that is being written. */
 export const PAYLOAD = UNION + 12 * KIB + SLACK_BYTES;
 
 /** See folding.ts. Zeros precede it. */
-export const FOLDED = PAYLOAD + LONGEST_STRING + SLACK_BYTES + 4 * KIB;
+export const FOLDED = PAYLOAD + MAX_STRING + SLACK_BYTES + 4 * KIB;
 
 export const WORKSPACE_BYTES = FOLDED + STAGE_BYTES + 8 * KIB;
 

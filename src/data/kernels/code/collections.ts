@@ -9,14 +9,14 @@ import { load32, store32, store8, type Int } from './machine.js';
 import { beginNames, isNewElement, isNewName } from './names.js';
 
 /** @param stride 1 for a set and 2 for a hash */
-export function packNamed(count: Int, stride: Int, longestBytes: Int): Int {
+export function packNamed(count: Int, stride: Int, maxBytes: Int): Int {
   const slotBits = beginNames(count >> (stride - 1));
   if (slotBits === 0) return DECLINED;
   let to = PACKED;
   for (let i = 0; i < count; i++) {
     const start = to;
     to = putPacked(i, start);
-    if (lengthOfPacked(start) > longestBytes) return DECLINED;
+    if (lengthOfPacked(start) > maxBytes) return DECLINED;
     if ((i & (stride - 1)) === 0 && !isNewElement(i, start, slotBits)) return DECLINED;
   }
   return to - PACKED;

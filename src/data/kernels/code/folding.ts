@@ -11,7 +11,7 @@ import { clearVector, copyVector, load32, mixVector, store32, type Int } from '.
 /** At least the greatest distance, and a multiple of the vector's size. */
 const KEPT_BYTES = 3344;
 /** Shorter inputs are not worth folding. */
-export const SHORTEST_FOLDED_BYTES = 8192;
+export const MIN_FOLDED_BYTES = 8192;
 
 /**
  * Folds bytes, and the state of the CRC before them, which is {@link Word.Checksum}. The rest has the same CRC if that begins

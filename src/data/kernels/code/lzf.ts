@@ -15,8 +15,8 @@ import {
 } from './machine.js';
 
 const TABLE_BITS = 14;
-const LONGEST_LITERAL = 32;
-const LONGEST_MATCH = 264;
+const MAX_LITERAL = 32;
+const MAX_MATCH = 264;
 const FARTHEST = 8192;
 const GOLDEN_RATIO = -0x61c8864f;
 
@@ -69,10 +69,10 @@ function compress(start: Int, length: Int, base: Int, shift: Int, isThorough: bo
       continue;
     }
     const distance = position - noted - 1;
-    for (; position - literalStart > LONGEST_LITERAL; literalStart += LONGEST_LITERAL)
-      out = putLiterals(literalStart, LONGEST_LITERAL, out);
+    for (; position - literalStart > MAX_LITERAL; literalStart += MAX_LITERAL)
+      out = putLiterals(literalStart, MAX_LITERAL, out);
     out = putLiterals(literalStart, position - literalStart, out);
-    const limit = matchEnd - position < LONGEST_MATCH ? matchEnd - position : LONGEST_MATCH;
+    const limit = matchEnd - position < MAX_MATCH ? matchEnd - position : MAX_MATCH;
     let matched = equalInVectors(noted, position);
     for (let more = matched; more === 16 && matched < limit; matched += more)
       more = equalInVectors(noted + matched, position + matched);
@@ -92,8 +92,8 @@ function compress(start: Int, length: Int, base: Int, shift: Int, isThorough: bo
     store32(firstSlot, position - 2 + base);
     store32(secondSlot, position - 1 + base);
   }
-  for (; end - literalStart > LONGEST_LITERAL; literalStart += LONGEST_LITERAL)
-    out = putLiterals(literalStart, LONGEST_LITERAL, out);
+  for (; end - literalStart > MAX_LITERAL; literalStart += MAX_LITERAL)
+    out = putLiterals(literalStart, MAX_LITERAL, out);
   return putLiterals(literalStart, end - literalStart, out) - COMPRESSED;
 }
 

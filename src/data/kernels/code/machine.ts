@@ -1,5 +1,5 @@
 /** The operations that kernels are made of, in JavaScript. machine.as has the same ones as instructions of WebAssembly. */
-import { viewOf, withView } from '../../../base/resp/byte-ranges.js';
+import { viewOf, withView } from '../../../base/resp/buffer-operations.js';
 import {
   doubleIn,
   integerIn,

@@ -3,11 +3,11 @@ import { NAME_TABLE } from './areas.js';
 import { contentOf, lengthOf } from './listpack-reading.js';
 import { clearVector, leadingZeros, load32, load8, multiply, store32, type Int } from './machine.js';
 
-const MOST_NAMES = 512;
+const MAX_NAMES = 512;
 
 /** Empties the table for `count` names. Returns the argument for {@link isNewName}, or 0 if there are too many. */
 export function beginNames(count: Int): Int {
-  if (count > MOST_NAMES) return 0;
+  if (count > MAX_NAMES) return 0;
   const slotBits = 35 - leadingZeros(count | 1) < 12 ? 35 - leadingZeros(count | 1) : 12;
   for (let at = 0; at < 4 << slotBits; at += 16) clearVector(NAME_TABLE + at);
   return slotBits;

@@ -33,7 +33,7 @@ const SAFE_LIMIT: Double = 9_007_199_254_740_992;
 const SCORE_TEXT = STAGE + STAGE_BYTES + 64;
 
 /** Declines members that are not in order. */
-export function packScored(count: Int, longestBytes: Int): Int {
+export function packScored(count: Int, maxBytes: Int): Int {
   const slotBits = beginNames(count >> 1);
   if (slotBits === 0) return DECLINED;
   let to = PACKED;
@@ -42,7 +42,7 @@ export function packScored(count: Int, longestBytes: Int): Int {
   for (let i = 0; i < count; i += 2) {
     const member = to;
     to = putPacked(i, member);
-    if (lengthOfPacked(member) > longestBytes || !isNewElement(i, member, slotBits)) return DECLINED;
+    if (lengthOfPacked(member) > maxBytes || !isNewElement(i, member, slotBits)) return DECLINED;
     const score = scoreOf(i + 1);
     if (score !== score) return DECLINED;
     if (i > 0 && score <= lastScore && (score < lastScore || !follows(member, lastMember))) return DECLINED;

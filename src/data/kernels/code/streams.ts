@@ -28,9 +28,9 @@ export function naturalAt(index: Int, count: Int): Int {
 
 /**
  * Writes the node after room for its header, and sets the words of a node. It declines a node without live entries.
- * @param longestDistanceMs the greatest distance from the base time that a narrow id can have
+ * @param maxDistanceMs the greatest distance from the base time that a narrow id can have
  */
-export function packNode(count: Int, headerBytes: Int, baseSequence: Int, longestDistanceMs: Int): Int {
+export function packNode(count: Int, headerBytes: Int, baseSequence: Int, maxDistanceMs: Int): Int {
   let live = naturalAt(0, count);
   let deleted = naturalAt(1, count);
   const nodeFields = naturalAt(2, count);
@@ -46,7 +46,7 @@ export function packNode(count: Int, headerBytes: Int, baseSequence: Int, longes
     const distanceMs = naturalAt(first + 1, count);
     if (flags < 0 || first + 2 >= count || lengthOf(first + 2) !== INTEGER) return DECLINED;
     const sequence = (baseSequence + contentOf(first + 2)) | 0;
-    if (sequence < 0 || distanceMs > longestDistanceMs || distanceMs < lastDistanceMs) return DECLINED;
+    if (sequence < 0 || distanceMs > maxDistanceMs || distanceMs < lastDistanceMs) return DECLINED;
     if (distanceMs === lastDistanceMs && sequence <= lastSequence) return DECLINED;
     lastDistanceMs = distanceMs;
     lastSequence = sequence;

@@ -18,7 +18,7 @@ const HEAD_BYTES = 4;
 const TIME_BYTES = 6;
 
 /** Declines fields that are not in the order of their times, and a hash without times. */
-export function packTimed(count: Int, longestBytes: Int, latestMs: Double): Int {
+export function packTimed(count: Int, maxBytes: Int, latestMs: Double): Int {
   const slotBits = beginNames((count / 3) | 0);
   if (slotBits === 0) return DECLINED;
   let to = PACKED + HEAD_BYTES;
@@ -27,10 +27,10 @@ export function packTimed(count: Int, longestBytes: Int, latestMs: Double): Int 
   for (let i = 0; i < count; i += 3) {
     const field = to;
     const value = putPacked(i, field);
-    if (lengthOfPacked(field) > longestBytes || !isNewElement(i, field, slotBits)) return DECLINED;
+    if (lengthOfPacked(field) > maxBytes || !isNewElement(i, field, slotBits)) return DECLINED;
     to = putPacked(i + 1, value);
     const length = lengthOfPacked(value);
-    if (length > longestBytes) return DECLINED;
+    if (length > maxBytes) return DECLINED;
     const time = contentOf(i + 2);
     if (lengthOf(i + 2) === INTEGER && time === 0) continue;
     if (lengthOf(i + 2) !== WIDE_INTEGER || field !== timedEnd || length + TIME_BYTES >= LONG_ELEMENT)

@@ -8,7 +8,7 @@ import { allocateBlock, freeBlock, freeSharedBlock, relocateBlock, wordsOf } fro
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LENGTH - 1;
-const SHORTEST_CHUNK_LENGTH = 16;
+const MIN_CHUNK_LENGTH = 16;
 
 export class AddressList {
   /** The number of frozen lists so far, and for each chunk the number at its creation or last copy. */
@@ -41,7 +41,7 @@ export class AddressList {
     const position = this.length++;
     const chunk = position >>> CHUNK_BITS;
     if (chunk === this.chunks.length) {
-      this.setChunk(chunk, allocateBlock(4 * (chunk === 0 ? SHORTEST_CHUNK_LENGTH : CHUNK_LENGTH)));
+      this.setChunk(chunk, allocateBlock(4 * (chunk === 0 ? MIN_CHUNK_LENGTH : CHUNK_LENGTH)));
     } else if ((position & CHUNK_MASK) >= this.chunks[chunk].length) {
       this.replaceChunk(chunk, this.chunks[chunk].length * 2);
     }
@@ -71,7 +71,7 @@ export class AddressList {
       this.generations.pop();
     }
     const firstLength = this.chunks[0].length;
-    if (this.length * 4 < firstLength && firstLength > SHORTEST_CHUNK_LENGTH) {
+    if (this.length * 4 < firstLength && firstLength > MIN_CHUNK_LENGTH) {
       this.replaceChunk(0, firstLength / 2);
     }
     return address;

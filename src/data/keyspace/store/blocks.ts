@@ -5,23 +5,23 @@
  * therefore keep the block too.
  */
 import { isAllocationFailure } from '../../../base/platform/is-error.js';
-import { allocateBytes, withView } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, withView } from '../../../base/resp/buffer-operations.js';
 import { SharedBuffer } from '../../../base/resp/shared-buffer.js';
-import { classOf, LARGEST_CLASS_BYTES, roundedSize } from './block-sizes.js';
-import { spoilFreed, spoilNew, storeChecks } from './checks.js';
-import { SMALLEST_REGION_BYTES, type Regions } from './regions.js';
+import { classOf, MAX_CLASS_BYTES, roundedSize } from './block-sizes.js';
+import { poisonFreed, poisonNew, storeChecks } from './memory-checks.js';
+import { MIN_REGION_BYTES, type Regions } from './regions.js';
 
 /** The V8 heap memory of a block: its Buffer, its DataView and the record of its location. */
 export const BLOCK_OVERHEAD_BYTES = 384;
 
 /** Freed blocks up to this size are cached for reuse, because creating the objects of a new block costs more than most commands. */
-const LARGEST_KEPT_BYTES = 128 * 1024;
-const MOST_KEPT_BYTES = 1024 * 1024;
-const MOST_FREED_BYTES = 8 * 1024 * 1024;
+const MAX_CACHED_BLOCK_BYTES = 128 * 1024;
+const MAX_CACHED_BYTES = 1024 * 1024;
+const MAX_SYNC_FREE_BYTES = 8 * 1024 * 1024;
 /** Creating the objects of a new block takes about as long as copying this many bytes. */
 const MOVE_COST_BYTES = 8 * 1024;
 
-const kept: Buffer[][] = Array.from({ length: classOf(LARGEST_KEPT_BYTES) + 1 }, () => []);
+const kept: Buffer[][] = Array.from({ length: classOf(MAX_CACHED_BLOCK_BYTES) + 1 }, () => []);
 let keptBytes = 0;
 let frozenValues = 0;
 const sharedBlocks: (Buffer | SharedBuffer)[] = [];
@@ -43,11 +43,11 @@ export const blockCounts = {
 };
 
 /** The system has refused to allocate a block. The collection that requested it may have stopped between two steps of a change. */
-export class BlockRefused extends RangeError {}
+export class BlockAllocationError extends RangeError {}
 
 /** Allocates all further blocks from regions. */
 export function useRegions(source: Regions | null): void {
-  dropKeptBlocks();
+  dropCachedBlocks();
   regions = source;
 }
 
@@ -62,10 +62,10 @@ export function expectGrowth(sizeBytes: number): void {
 }
 
 /** A block of at least this size, and a multiple of eight bytes if the size is one. Its content is undefined. */
-export function allocateBlock(leastBytes: number): Buffer {
-  if (leastBytes > LARGEST_CLASS_BYTES) return newBlock(leastBytes, null);
-  const sizeBytes = roundedSize(leastBytes);
-  const block = sizeBytes > LARGEST_KEPT_BYTES ? undefined : kept[classOf(sizeBytes)].pop();
+export function allocateBlock(minBytes: number): Buffer {
+  if (minBytes > MAX_CLASS_BYTES) return newBlock(minBytes, null);
+  const sizeBytes = roundedSize(minBytes);
+  const block = sizeBytes > MAX_CACHED_BLOCK_BYTES ? undefined : kept[classOf(sizeBytes)].pop();
   if (block === undefined) return newBlock(sizeBytes, regions);
   keptBytes -= sizeBytes;
   return block;
@@ -75,23 +75,23 @@ export function allocateBlock(leastBytes: number): Buffer {
  * As {@link allocateBlock}, for a request or a reply. Its failure leaves no value half changed, so it is not a
  * {@link BlockAllocationError}.
  */
-export function allocateBuffer(leastBytes: number): Buffer {
+export function allocateBuffer(minBytes: number): Buffer {
   try {
-    return allocateBlock(leastBytes);
+    return allocateBlock(minBytes);
   } catch (error) {
-    throw error instanceof BlockRefused ? error.cause : error;
+    throw error instanceof BlockAllocationError ? error.cause : error;
   }
 }
 
 function newBlock(sizeBytes: number, source: Regions | null): Buffer {
   blockCounts.allocatedBytes += sizeBytes;
   try {
-    const block = source?.allocate(sizeBytes) ?? ownBuffer(sizeBytes);
-    if (storeChecks.areOn) spoilNew(block);
+    const block = source?.allocate(sizeBytes) ?? dedicatedBuffer(sizeBytes);
+    if (storeChecks.areOn) poisonNew(block);
     return block;
   } catch (cause) {
     throw isAllocationFailure(cause)
-      ? new BlockRefused(`allocation failed for ${sizeBytes} bytes`, { cause })
+      ? new BlockAllocationError(`allocation failed for ${sizeBytes} bytes`, { cause })
       : cause;
   }
 }
@@ -100,10 +100,10 @@ function newBlock(sizeBytes: number, source: Regions | null): Buffer {
  * Allocates at least the size of a region, because the C library would not return a smaller buffer's memory to the system. The extra pages
  * are never touched.
  */
-function ownBuffer(sizeBytes: number): Buffer {
-  return regions === null || sizeBytes >= SMALLEST_REGION_BYTES
+function dedicatedBuffer(sizeBytes: number): Buffer {
+  return regions === null || sizeBytes >= MIN_REGION_BYTES
     ? allocateBytes(sizeBytes)
-    : withView(Buffer.allocUnsafeSlow(SMALLEST_REGION_BYTES).subarray(0, sizeBytes));
+    : withView(Buffer.allocUnsafeSlow(MIN_REGION_BYTES).subarray(0, sizeBytes));
 }
 
 /** Frees a block. Nobody may use it afterwards. An empty buffer is ignored. */
@@ -111,12 +111,12 @@ export function freeBlock(block: Buffer): void {
   const { length } = block;
   if (length === 0) return;
   if (isPostponing) return void postponedBlocks.push(block);
-  if (storeChecks.areOn) spoilFreed(block);
-  if (length > LARGEST_CLASS_BYTES) blockCounts.garbageBytes += length;
-  else if (length > LARGEST_KEPT_BYTES || storeChecks.areOn) regions?.free(block);
-  else if (regions?.isLeaving(block) === true) regions.free(block);
+  if (storeChecks.areOn) poisonFreed(block);
+  if (length > MAX_CLASS_BYTES) blockCounts.garbageBytes += length;
+  else if (length > MAX_CACHED_BLOCK_BYTES || storeChecks.areOn) regions?.free(block);
+  else if (regions?.shouldRelocate(block) === true) regions.free(block);
   else {
-    if (keptBytes + length > MOST_KEPT_BYTES) dropKeptBlocks();
+    if (keptBytes + length > MAX_CACHED_BYTES) dropCachedBlocks();
     kept[classOf(length)].push(block);
     keptBytes += length;
   }
@@ -124,7 +124,7 @@ export function freeBlock(block: Buffer): void {
 
 /** Frees a value. The blocks of a very large value are queued for {@link freePostponedBlocks}, so that no client waits for them. */
 export function freeValue(value: { readonly sizeBytes: number; free(): void }): void {
-  isPostponing = regions !== null && value.sizeBytes > MOST_FREED_BYTES;
+  isPostponing = regions !== null && value.sizeBytes > MAX_SYNC_FREE_BYTES;
   value.free();
   isPostponing = false;
 }
@@ -160,9 +160,9 @@ export function endFrozen(value: object | null): void {
 }
 
 /** Whether a block should be moved, so that the memory around it can be returned to the system or coalesced. */
-export function isLeaving(block: Buffer): boolean {
+export function shouldRelocate(block: Buffer): boolean {
   return (
-    regions !== null && block.length > 0 && block.length <= LARGEST_CLASS_BYTES && regions.isLeaving(block)
+    regions !== null && block.length > 0 && block.length <= MAX_CLASS_BYTES && regions.shouldRelocate(block)
   );
 }
 
@@ -172,7 +172,7 @@ export function isLeaving(block: Buffer): boolean {
  */
 export function relocateBlock(block: Buffer, shared: SharedBuffer | null = null): Buffer {
   const { length } = block;
-  if (regions === null || !isLeaving(block)) return block;
+  if (regions === null || !shouldRelocate(block)) return block;
   if (blockCounts.movableBytes <= 0) {
     blockCounts.movableBytes = -1;
     return block;
@@ -187,7 +187,7 @@ export function relocateBlock(block: Buffer, shared: SharedBuffer | null = null)
 }
 
 /** Must be called before regions are retired or drained. */
-export function dropKeptBlocks(): void {
+export function dropCachedBlocks(): void {
   for (const blocks of kept)
     for (let block = blocks.pop(); block !== undefined; block = blocks.pop()) regions?.free(block);
   keptBytes = 0;

@@ -1,5 +1,5 @@
-/** Records with the checks of checks.ts. They are a class of their own, so that servers in production pay nothing for them. */
-import { FREED_BYTE, StaleHandle } from './checks.js';
+/** Records with the checks of memory-checks.ts. They are a class of their own, so that servers in production pay nothing for them. */
+import { FREED_BYTE, StaleHandle } from './memory-checks.js';
 import { Records, Word, wordAt } from './records.js';
 import { CHUNK_BITS, SlabMemory } from './slab-memory.js';
 

@@ -5,7 +5,7 @@
  * Sixteen neighbours form a group, which has a time that may be too early but is never later than any of their expire times.
  * Active expiry reads only the groups whose time has come. That costs half a byte for each key, and one comparison for each write.
  */
-import { EarliestTimes } from './earliest-times.js';
+import { MinTimeTree } from './min-time-tree.js';
 import type { Records } from './records.js';
 import { NEVER } from './time-queue.js';
 
@@ -20,7 +20,7 @@ export class ExpiringRecords {
   /** The addresses. They are in blocks, so that growth never copies a large array. */
   private readonly blocks: Int32Array[] = [];
   /** The times of the groups. It is made with the first block. */
-  private groups: EarliestTimes | null = null;
+  private groups: MinTimeTree | null = null;
   private groupBytes = 0;
 
   constructor(private readonly records: Records) {}
@@ -38,7 +38,7 @@ export class ExpiringRecords {
     const position = this.size++;
     if (position >>> BLOCK_BITS === this.blocks.length) {
       this.blocks.push(new Int32Array(BLOCK_RECORDS));
-      this.groups ??= new EarliestTimes();
+      this.groups ??= new MinTimeTree();
       this.groups.extendTo(this.lastGroup);
       this.groupBytes = this.groups.sizeBytes;
     }
@@ -47,11 +47,11 @@ export class ExpiringRecords {
 
   setTime(address: number, atMs: number): void {
     this.records.setExpiresAtMs(address, atMs);
-    this.lookAgain(address, atMs);
+    this.reschedule(address, atMs);
   }
 
   /** Makes {@link takeDue} read a record again by this time at the latest. */
-  lookAgain(address: number, atMs: number): void {
+  reschedule(address: number, atMs: number): void {
     this.groups?.lower(this.records.expiryPosition(address) >>> GROUP_BITS, atMs);
   }
 
@@ -64,7 +64,7 @@ export class ExpiringRecords {
 
   remove(address: number): void {
     const { records } = this;
-    const groups = this.groups as EarliestTimes;
+    const groups = this.groups as MinTimeTree;
     const position = records.expiryPosition(address);
     const last = --this.size;
     if (position !== last) {

@@ -12,7 +12,7 @@
  */
 
 import type { Randomness } from '../../../base/platform/platform.js';
-import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
 import { keepRead } from './prefetchable.js';
 
@@ -24,14 +24,14 @@ const DIRECTORY_BITS = 19;
 const HASH_BITS = 32;
 const HASHES = 2 ** HASH_BITS;
 /** Smaller segments are left to the garbage collector, because a block would cost more than they do. */
-const FEWEST_SLOT_BITS_IN_BLOCK = 8;
+const MIN_SLOT_BITS_IN_BLOCK = 8;
 /** Below this load factor, counting through the segments picks a random reference faster than sampling slots. */
-const LEAST_LOAD_FOR_TRIES = 1 / 16;
+const MIN_LOAD_FOR_SAMPLING = 1 / 16;
 
 /**
  * An announced size may be untrue, so one step towards it doubles a full segment at most this many times, and a small one twice as often.
  */
-const MOST_DOUBLINGS = 3;
+const MAX_DOUBLINGS = 3;
 
 class Segment {
   /** Pairs of a hash and a reference; the reference 0 marks a free slot. */
@@ -126,7 +126,7 @@ class Segment {
 
   private newCells(): Int32Array {
     const { slotBits } = this;
-    this.block = slotBits < FEWEST_SLOT_BITS_IN_BLOCK ? NO_BYTES : allocateBlock(8 << slotBits);
+    this.block = slotBits < MIN_SLOT_BITS_IN_BLOCK ? NO_BYTES : allocateBlock(8 << slotBits);
     return this.block === NO_BYTES ? new Int32Array(2 << slotBits) : wordsOf(this.block).fill(0);
   }
 
@@ -309,7 +309,7 @@ export class HashIndex {
     if (size === 0) return 0;
     const slots = segments.length === 1 ? segments[0].slotMask + 1 : 1 << SEGMENT_SLOT_BITS;
     const chosen =
-      size < segments.length * slots * LEAST_LOAD_FOR_TRIES ? this.segmentOf(random.integer(size)) : null;
+      size < segments.length * slots * MIN_LOAD_FOR_SAMPLING ? this.segmentOf(random.integer(size)) : null;
     for (;;) {
       const { cells, slotMask } = chosen ?? segments[random.integer(segments.length)];
       const slot = random.integer(chosen === null ? Math.max(slots, slotMask + 1) : slotMask + 1);
@@ -329,10 +329,10 @@ export class HashIndex {
     const missing = Math.max(1, this.expectedSlotBits - slotBits - depth);
     if (slotBits < SEGMENT_SLOT_BITS) {
       const wanted = Math.min(missing, SEGMENT_SLOT_BITS - slotBits);
-      this.resize(segment, slotBits + Math.min(wanted, 2 * MOST_DOUBLINGS));
+      this.resize(segment, slotBits + Math.min(wanted, 2 * MAX_DOUBLINGS));
     } else if (depth >= DIRECTORY_BITS) this.resize(segment, slotBits + 1);
     // The shorter step comes first, because it has fewer pairs to move.
-    else this.split(segment, hash, Math.min(((missing - 1) % MOST_DOUBLINGS) + 1, DIRECTORY_BITS - depth));
+    else this.split(segment, hash, Math.min(((missing - 1) % MAX_DOUBLINGS) + 1, DIRECTORY_BITS - depth));
   }
 
   private resize(segment: Segment, slotBits: number): void {

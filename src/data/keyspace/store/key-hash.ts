@@ -6,7 +6,7 @@
  * 32-bit words, which JavaScript handles fast; it costs about as much as FNV.
  */
 import type { Secret } from '../../../base/platform/platform.js';
-import { scratchBytesOf, viewOf } from '../../../base/resp/byte-ranges.js';
+import { scratchBytesOf, viewOf } from '../../../base/resp/buffer-operations.js';
 
 /** One per server is enough. */
 export type HashSeed = Secret;

@@ -5,26 +5,26 @@
  * there is no such key. Code outside of keyspace/ uses an Entry instead.
  */
 import type { Randomness } from '../../../base/platform/platform.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { HAS_EXTENSION, type TypeCode } from '../value.js';
 import { blockCounts } from './blocks.js';
 import { CheckedRecords } from './checked-records.js';
-import { storeChecks } from './checks.js';
+import { storeChecks } from './memory-checks.js';
 import { ExpiringRecords } from './expiring-records.js';
 import { ExtendedKeys } from './extended-keys.js';
 import { HashIndex } from './hash-index.js';
 import { hashBytes, type HashSeed } from './key-hash.js';
-import { LargeValues } from './large-values.js';
+import { LargeValueTable } from './large-value-table.js';
 import type { Prefetchable } from './prefetchable.js';
 import { Marks, Records, Shift, Word } from './records.js';
 import { SlotLists } from './slot-lists.js';
 
 /** Copying the bytes of a page takes about as long as moving this many records. */
-const RECORDS_FOR_PAGE = 100;
+const RECORD_MOVES_PER_PAGE_COPY = 100;
 
 export class KeyTable implements Prefetchable {
   readonly records: Records;
-  readonly largeValues = new LargeValues();
+  readonly largeValues = new LargeValueTable();
   /** The keys by hash slot; null outside of cluster mode. */
   readonly slots: SlotLists | null;
   readonly index = new HashIndex();
@@ -151,7 +151,7 @@ export class KeyTable implements Prefetchable {
   compact(count: number): number {
     const { records } = this;
     let moved = 0;
-    for (let work = 0; work < count && records.memory.needsCompaction; work += RECORDS_FOR_PAGE) {
+    for (let work = 0; work < count && records.memory.needsCompaction; work += RECORD_MOVES_PER_PAGE_COPY) {
       for (const address of records.memory.blocksToMove()) {
         const isLarge = (records.word(address, Word.Marks) & Marks.IsLarge) !== 0;
         const length = isLarge ? 0 : records.word(address, Word.Value) & 0xffff;

@@ -2,7 +2,7 @@
 import type { Prefetchable } from './prefetchable.js';
 
 export abstract class LargeValue {
-  /** Bookkeeping for large-values.ts: the size that a table's total currently includes, and the table that must recount the value. */
+  /** Bookkeeping for large-value-table.ts: the size that a table's total currently includes, and the table that must recount the value. */
   countedBytes = 0;
   openIn: object | null = null;
 

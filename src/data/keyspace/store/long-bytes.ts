@@ -1,7 +1,7 @@
 /** A string or a packed collection in a block of its own, because it is too long for a record or belongs to no key. */
-import { copyBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { SharedBuffer } from '../../../base/resp/shared-buffer.js';
-import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
 import {
   allocateBlock,
   BLOCK_OVERHEAD_BYTES,
@@ -68,7 +68,7 @@ export class LongBytes extends LargeValue {
     const grownBytes =
       length < SMALL_BYTES ? 2 * length + 256 : keptBytes + Math.floor(keptBytes * SPARE_SHARE);
     const block = allocateBlock(
-      Math.min(Math.max(length, length > roomBytes && keptBytes > 0 ? grownBytes : 0), LONGEST_BUFFER_BYTES),
+      Math.min(Math.max(length, length > roomBytes && keptBytes > 0 ? grownBytes : 0), MAX_BUFFER_BYTES),
     );
     copyBytes(old, this.start, block, 0, keptBytes);
     this.free();

@@ -12,9 +12,9 @@
  *
  * The bytes of the key and of the value follow.
  */
-import { copyBytes, equalBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, equalBytes } from '../../../base/resp/buffer-operations.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import { touchWords } from './prefetchable.js';
 import { CHUNK_BITS, CHUNK_MASK, SlabMemory, type PageBlocks } from './slab-memory.js';
 
@@ -41,7 +41,7 @@ export const enum Shift {
 }
 
 /** A longer value has a block of its own (long-bytes.ts). */
-export const LONGEST_INLINE_BYTES = 8 * 1024;
+export const MAX_INLINE_BYTES = 8 * 1024;
 
 const HEADER_BYTES = 16;
 const SLOT_LINK_BYTES = 8;

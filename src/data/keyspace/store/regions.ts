@@ -8,19 +8,19 @@
  * is retired: it serves no more blocks, the owners move their blocks, and the collector frees it.
  */
 import { isAllocationFailure } from '../../../base/platform/is-error.js';
-import { withView } from '../../../base/resp/byte-ranges.js';
+import { withView } from '../../../base/resp/buffer-operations.js';
 import { classOf, classOfHole, CLASS_COUNT } from './block-sizes.js';
 
-export const SMALLEST_REGION_BYTES = 33 * 1024 * 1024;
-const LARGEST_REGION_BYTES = 1024 * 1024 * 1024;
+export const MIN_REGION_BYTES = 33 * 1024 * 1024;
+const MAX_REGION_BYTES = 1024 * 1024 * 1024;
 /** The size of a new region as a fraction of all regions, because V8 collects garbage after every 64 MiB of new buffers. */
 const GROWTH = 1 / 16;
 /** A load reserves regions in advance, to avoid repeated garbage collections: as many bytes as it has, and at least this many. */
-const LEAST_ADVANCE_BYTES = 256 * 1024 * 1024;
-const SMALLEST_WINDOW_BYTES = 4 * 1024 * 1024;
+const MIN_ADVANCE_BYTES = 256 * 1024 * 1024;
+const MIN_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Draining takes a while. So for blocks of at least this size it begins while the holes still have room for a few. */
-const FORESEEN_BYTES = 128 * 1024;
-const FORESEEN_BLOCKS = 4;
+const EARLY_DRAIN_BYTES = 128 * 1024;
+const EARLY_DRAIN_BLOCKS = 4;
 export const MAX_PREPARED_BYTES = 4 * 1024 * 1024;
 const PAGE_BYTES = 4096;
 /** The position of a hole that is in no list, because its window is being drained. */
@@ -57,8 +57,8 @@ export class Regions {
   private longGrowthBytes = 0;
   private isDraining = false;
   private hasRetired = false;
-  private wantedBytes = FORESEEN_BYTES;
-  private windowBytes = SMALLEST_WINDOW_BYTES;
+  private wantedBytes = EARLY_DRAIN_BYTES;
+  private windowBytes = MIN_WINDOW_BYTES;
   private readonly regions = new Map<ArrayBufferLike, Region>();
   private newest: Region | null = null;
   /** During a load: the buffers for the next regions, and the bytes that may still be made in advance. */
@@ -73,9 +73,9 @@ export class Regions {
 
   /** @param sizeBytes the size of a class */
   allocate(sizeBytes: number): Buffer {
-    if (sizeBytes >= FORESEEN_BYTES && !this.hasRoom(sizeBytes, FORESEEN_BLOCKS))
+    if (sizeBytes >= EARLY_DRAIN_BYTES && !this.hasRoom(sizeBytes, EARLY_DRAIN_BLOCKS))
       this.unfittingBytes = sizeBytes;
-    return this.blockOf(this.takeHole(sizeBytes) ?? this.takeUntouched(sizeBytes));
+    return this.blockOf(this.allocateFromHole(sizeBytes) ?? this.allocateUntouched(sizeBytes));
   }
 
   /**
@@ -99,7 +99,7 @@ export class Regions {
 
   /** Allocates a block in one of the holes that are too small for the requested large blocks; null if none has room. */
   allocateInHole(sizeBytes: number): Buffer | null {
-    const extent = this.takeHole(sizeBytes, classOf(this.wantedBytes));
+    const extent = this.allocateFromHole(sizeBytes, classOf(this.wantedBytes));
     return extent === null ? null : this.blockOf(extent);
   }
 
@@ -116,7 +116,7 @@ export class Regions {
   }
 
   /** Whether a block should move: it lies in a retired region or in a window that is being drained. */
-  isLeaving(block: Buffer): boolean {
+  shouldRelocate(block: Buffer): boolean {
     if (!this.isDraining && !this.hasRetired) return false;
     const region = this.regions.get(block.buffer);
     return region === undefined || this.isDrained(region, block.byteOffset, block.length);
@@ -162,7 +162,7 @@ export class Regions {
     this.isDraining = true;
     this.wantedBytes = sizeBytes;
     let smallHoleBytes = 0;
-    const windowBytes = (this.windowBytes = Math.max(SMALLEST_WINDOW_BYTES, 4 * sizeBytes));
+    const windowBytes = (this.windowBytes = Math.max(MIN_WINDOW_BYTES, 4 * sizeBytes));
     const windows: { region: Region; number: number; holeBytes: number }[] = [];
     for (const region of this.regions.values()) {
       const first = windows.length;
@@ -233,7 +233,7 @@ export class Regions {
     return false;
   }
 
-  private takeHole(sizeBytes: number, endClass = CLASS_COUNT): Extent | null {
+  private allocateFromHole(sizeBytes: number, endClass = CLASS_COUNT): Extent | null {
     for (let sizeClass = classOf(sizeBytes); sizeClass < endClass; sizeClass++) {
       const hole = this.holes[sizeClass].at(-1);
       if (hole !== undefined) return this.cut(hole, sizeBytes);
@@ -248,9 +248,9 @@ export class Regions {
     return { region, start, sizeBytes, position: 0 };
   }
 
-  private takeUntouched(sizeBytes: number): Extent {
+  private allocateUntouched(sizeBytes: number): Extent {
     this.unfittingBytes = sizeBytes;
-    if (sizeBytes >= FORESEEN_BYTES) this.longGrowthBytes += sizeBytes;
+    if (sizeBytes >= EARLY_DRAIN_BYTES) this.longGrowthBytes += sizeBytes;
     let region = this.newest;
     if (region === null || region.touchedBytes + sizeBytes > (region.buffer?.byteLength ?? 0)) {
       const buffer = this.spareBuffers.pop() ?? this.newBuffer();
@@ -264,10 +264,10 @@ export class Regions {
   }
 
   private newBuffer(): ArrayBuffer {
-    const grownBytes = Math.min(Math.floor(this.touchedBytes * GROWTH), LARGEST_REGION_BYTES);
-    const sizeBytes = Math.max(SMALLEST_REGION_BYTES, grownBytes);
+    const grownBytes = Math.min(Math.floor(this.touchedBytes * GROWTH), MAX_REGION_BYTES);
+    const sizeBytes = Math.max(MIN_REGION_BYTES, grownBytes);
     const { buffer } = Buffer.allocUnsafeSlow(sizeBytes);
-    const advanceBytes = this.regions.size === 0 ? 0 : Math.max(LEAST_ADVANCE_BYTES, this.touchedBytes);
+    const advanceBytes = this.regions.size === 0 ? 0 : Math.max(MIN_ADVANCE_BYTES, this.touchedBytes);
     this.expectedBytes -= sizeBytes;
     try {
       for (let bytes = 0; bytes < advanceBytes && this.expectedBytes > 0; bytes += sizeBytes) {

@@ -8,7 +8,7 @@
  *
  * An address counts units of eight bytes and fits into 32 bits, which is enough for 32 GiB. Address 0 is never used.
  */
-import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { roundedSize } from './block-sizes.js';
 import { allocateBlock, freeBlock, relocateBlock, wordsOf } from './blocks.js';
 import { SizeLimitError } from './size-limit.js';
@@ -27,12 +27,12 @@ const EXACT_UNITS = 16;
 /** Above this size few blocks fit into a page, and there is a block size for each number of them. */
 const DIVIDING_UNITS = 256;
 /** The largest block that shares its page. A larger one takes a chunk of its own. */
-const LARGEST_SHARED_UNITS = PAGE_UNITS / 2;
+const MAX_SHARED_UNITS = PAGE_UNITS / 2;
 
 /** The sizes of blocks in units, and for each number of units the smallest sufficient size. */
 const SIZES: number[] = [];
-const SIZE_CLASS = new Uint8Array(LARGEST_SHARED_UNITS + 1);
-for (let units = 1; units <= LARGEST_SHARED_UNITS; units++) {
+const SIZE_CLASS = new Uint8Array(MAX_SHARED_UNITS + 1);
+for (let units = 1; units <= MAX_SHARED_UNITS; units++) {
   const step = units <= EXACT_UNITS ? 1 : 2 ** (Math.floor(Math.log2(units - 1)) - 3);
   const size =
     units > DIVIDING_UNITS
@@ -52,7 +52,7 @@ const ALLOWED_UNUSED_SHARE = 1 / 16;
  * Compaction tolerates this many rounds without a gain, because one chunk's blocks may need a new chunk, which the blocks of the next
  * chunks then fill.
  */
-const MOST_FRUITLESS_ROUNDS = 16;
+const MAX_FRUITLESS_ROUNDS = 16;
 
 const NO_WORDS = new Int32Array(0);
 
@@ -99,10 +99,10 @@ export class SlabMemory {
   /** Returns the address of a block of at least this size. Its content is undefined. */
   allocate(sizeBytes: number): number {
     const units = (sizeBytes + 7) >>> 3;
-    if (units > LARGEST_SHARED_UNITS) return this.allocateChunk(units * 8);
+    if (units > MAX_SHARED_UNITS) return this.allocateChunk(units * 8);
     const sizeClass = SIZE_CLASS[units];
     let page = this.first[sizeClass];
-    if (page === NONE) page = this.takePage(sizeClass);
+    if (page === NONE) page = this.allocatePage(sizeClass);
     const size = SIZES[sizeClass];
     let address = this.freeBlock[page];
     if (address !== 0) {
@@ -156,11 +156,11 @@ export class SlabMemory {
   blocksOf(page: number, blocks: PageBlocks): void {
     const { length } = this.bytes[page >>> (CHUNK_BITS - PAGE_BITS)];
     const isDivided = length === CHUNK_BYTES && this.sizeClass[page] !== FREE_PAGE;
-    const isWhole = length !== CHUNK_BYTES && length > 0 && page % PAGES_PER_CHUNK === 0;
+    const isDedicatedChunk = length !== CHUNK_BYTES && length > 0 && page % PAGES_PER_CHUNK === 0;
     const firstUnit = page === 0 ? SIZES[0] : 0;
     blocks.first = ((page << PAGE_BITS) + firstUnit) | 0;
     blocks.step = isDivided ? SIZES[this.sizeClass[page]] : 0;
-    blocks.count = isDivided ? (this.freshUnit[page] - firstUnit) / blocks.step : isWhole ? 1 : 0;
+    blocks.count = isDivided ? (this.freshUnit[page] - firstUnit) / blocks.step : isDedicatedChunk ? 1 : 0;
   }
 
   get unusedBytes(): number {
@@ -211,15 +211,15 @@ export class SlabMemory {
     // A few free pages are no waste, because the moved blocks need them.
     const countsFreePages = this.freePages >= 2 * PAGES_PER_CHUNK;
     let sparsest = NONE;
-    let mostUnusedBytes = 0;
+    let maxUnusedBytes = 0;
     // Chunk 0 always stays, because address 0 must stay unused.
     for (let chunk = 1; chunk < bytes.length; chunk++) {
       if (bytes[chunk].length !== CHUNK_BYTES) continue;
       const unusedBytes =
         (countsFreePages ? PAGES_PER_CHUNK : pagesInUse[chunk]) * PAGE_UNITS * 8 - chunkUsedBytes[chunk];
-      if (unusedBytes <= mostUnusedBytes) continue;
+      if (unusedBytes <= maxUnusedBytes) continue;
       sparsest = chunk;
-      mostUnusedBytes = unusedBytes;
+      maxUnusedBytes = unusedBytes;
     }
     this.reservedBeforeBytes = this.reservedBytes;
     if (sparsest === NONE) {
@@ -238,7 +238,7 @@ export class SlabMemory {
     this.releaseChunk(this.drained);
     this.drained = NONE;
     this.fruitlessRounds = this.reservedBytes >= this.reservedBeforeBytes ? this.fruitlessRounds + 1 : 0;
-    if (this.fruitlessRounds >= MOST_FRUITLESS_ROUNDS) this.irreducibleBytes = this.unusedBytes;
+    if (this.fruitlessRounds >= MAX_FRUITLESS_ROUNDS) this.irreducibleBytes = this.unusedBytes;
   }
 
   private isFull(page: number, size: number): boolean {
@@ -246,7 +246,7 @@ export class SlabMemory {
   }
 
   /** Assigns a free page to a size class. */
-  private takePage(sizeClass: number): number {
+  private allocatePage(sizeClass: number): number {
     if (this.first[FREE_PAGE] === NONE) this.addChunk();
     const page = this.first[FREE_PAGE];
     this.unlink(page, FREE_PAGE);

@@ -12,7 +12,7 @@ const NODE_WORDS = 3;
 const LOW_PART = 2 ** 24;
 const CHILDREN = 4;
 /** The size of a queue's objects on V8's heap. */
-const OWN_BYTES = 1400;
+const HEAP_OVERHEAD_BYTES = 1400;
 
 export class TimeQueue {
   /** A copy of the first node's time, because nearly every command on a hash with expire times needs it. */
@@ -30,7 +30,7 @@ export class TimeQueue {
   }
 
   get sizeBytes(): number {
-    return OWN_BYTES + this.heap.sizeBytes + this.nodes.sizeBytes;
+    return HEAP_OVERHEAD_BYTES + this.heap.sizeBytes + this.nodes.sizeBytes;
   }
 
   /** The queue must not be empty. */
@@ -118,12 +118,12 @@ export class TimeQueue {
       let next = ((node - 1) / CHILDREN) | 0;
       if (node === 0 || this.timeAt(next) <= atMs) {
         next = -1;
-        let leastMs = atMs;
+        let minMs = atMs;
         const end = Math.min(size, (node + 1) * CHILDREN + 1);
         for (let child = node * CHILDREN + 1; child < end; child++) {
           const childMs = this.timeAt(child);
-          if (childMs >= leastMs) continue;
-          leastMs = childMs;
+          if (childMs >= minMs) continue;
+          minMs = childMs;
           next = child;
         }
       }

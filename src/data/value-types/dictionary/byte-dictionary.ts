@@ -16,23 +16,23 @@ import { hashBytes, type HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
 import type { Prefetchable } from '../../keyspace/store/prefetchable.js';
 import type { TimeQueue } from '../../keyspace/store/time-queue.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { EntrySegments, segmentOf } from './entry-segments.js';
 
 export const NO_ENTRY = -1;
 
 /** The size of a dictionary's objects on V8's heap. */
-const OWN_BYTES = 1024;
+const HEAP_OVERHEAD_BYTES = 1024;
 /** V8 keeps a typed array of up to 64 bytes on its heap, where it is cheap. */
-const LOADED_AT_ONCE = 16;
+const LOAD_BATCH_SIZE = 16;
 /** The fraction of the entries that may exist at both their old and their new address at the same time. */
 const MOVED_SHARE = 1 / 8;
 /** Building a new dictionary takes about as long as this many removals. */
-const FEWEST_REMOVED_FOR_COPY = 128;
+const MIN_REMOVED_FOR_COPY = 128;
 
 /** Whether copying the surviving entries is cheaper than removing the others. The copy must keep their order, for SCAN. */
-export function leavesFew(size: number, removedCount: number): boolean {
-  return removedCount >= FEWEST_REMOVED_FOR_COPY && size - removedCount <= size * MOVED_SHARE;
+export function isCopyCheaper(size: number, removedCount: number): boolean {
+  return removedCount >= MIN_REMOVED_FOR_COPY && size - removedCount <= size * MOVED_SHARE;
 }
 
 let removedHashes = new Int32Array(0);
@@ -65,7 +65,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
 
   get sizeBytes(): number {
     const listBytes = this.addresses.sizeBytes + (this.times?.sizeBytes ?? 0);
-    return OWN_BYTES + this.entries.sizeBytes + this.index.sizeBytes + listBytes;
+    return HEAP_OVERHEAD_BYTES + this.entries.sizeBytes + this.index.sizeBytes + listBytes;
   }
 
   override get members(): Prefetchable {
@@ -111,7 +111,7 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
    * Finds or adds an entry that has room for a value of this length. The caller writes the value.
    * @returns the address; {@link isNew} tells whether the entry was added
    */
-  place(bytes: Buffer, start: number, length: number, valueLength: number): number {
+  findOrAdd(bytes: Buffer, start: number, length: number, valueLength: number): number {
     const hash = hashBytes(bytes, start, start + length, this.hashSeed);
     const { entries } = this;
     const old = this.findHashed(hash, bytes, start, length);
@@ -138,11 +138,11 @@ export class ByteDictionary extends LargeValue implements Prefetchable {
    */
   load(bytes: Buffer, start: number, length: number, valueLength: number): number {
     const { entries } = this;
-    const hashes = (this.loadedHashes ??= new Int32Array(LOADED_AT_ONCE));
+    const hashes = (this.loadedHashes ??= new Int32Array(LOAD_BATCH_SIZE));
     const address = entries.add(bytes, start, length, valueLength);
     entries.setPosition(address, this.addresses.push(address));
     hashes[this.unindexed++] = hashBytes(bytes, start, start + length, this.hashSeed);
-    return this.unindexed < LOADED_AT_ONCE || this.indexLoaded(hashes) ? address : NO_ENTRY;
+    return this.unindexed < LOAD_BATCH_SIZE || this.indexLoaded(hashes) ? address : NO_ENTRY;
   }
 
   override endLoad(): boolean {

@@ -17,8 +17,8 @@ import {
   wordsOf,
 } from '../../keyspace/store/blocks.js';
 import { SizeLimitError } from '../../keyspace/store/size-limit.js';
-import { copyBytes, equalBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { copyBytes, equalBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import { touchWords } from '../../keyspace/store/prefetchable.js';
 
 /** An address is the number of a segment, and in the lower bits the word inside it. */
@@ -28,7 +28,7 @@ const SEGMENT_BYTES = 4 << SEGMENT_BITS;
 const FIRST_SEGMENT_BYTES = 256;
 const MAX_SEGMENTS = 1 << (32 - SEGMENT_BITS);
 /** A larger entry has a segment of its own. So every segment has at least 32 KiB, and a collection can have 8 GiB. */
-const LARGEST_SHARED_WORDS = 1 << (SEGMENT_BITS - 1);
+const MAX_SHARED_WORDS = 1 << (SEGMENT_BITS - 1);
 const HEADER_BYTES = 12;
 const POSITION = 2;
 /** The position of an entry that was freed. */
@@ -211,7 +211,7 @@ export class EntrySegments {
   }
 
   private allocate(words: number): number {
-    if (words > LARGEST_SHARED_WORDS) {
+    if (words > MAX_SHARED_WORDS) {
       const segment = this.newSegment(words * 4);
       this.endSegment(segment, words);
       return (segment << SEGMENT_BITS) | 0;

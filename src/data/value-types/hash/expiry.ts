@@ -50,10 +50,10 @@ export function expireNamed(entry: Entry, request: Request, from: number, to: nu
 }
 
 /** Deletes up to `maxFields` expired fields, and returns their number. The key may be gone afterwards. */
-export function expireEarliest(entry: Entry, most: number): number {
+export function expireEarliest(entry: Entry, maxFields: number): number {
   const hash = handleOf(entry, HASH);
   let deleted = 0;
-  for (; deleted < most && hash.hasExpired; deleted++) {
+  for (; deleted < maxFields && hash.hasExpired; deleted++) {
     if (deleted === 0) entry.forExpiry();
     hash.seekEarliest();
     expireField(entry, hash, hash.bytes, hash.fieldStart, hash.fieldEnd);
@@ -67,7 +67,7 @@ export function expireEarliest(entry: Entry, most: number): number {
  * field.
  * @returns the number of steps; less than `maxSteps` if no expired field is left
  */
-export function expireDueFields(database: Database, mostSteps: number): number {
+export function expireDueFields(database: Database, maxSteps: number): number {
   const { table, keyspace } = database;
   if (table.countExtended(TypeCode.Hash) === 0) return 0;
   const hashes = table.extendedKeys(TypeCode.Hash);
@@ -76,7 +76,7 @@ export function expireDueFields(database: Database, mostSteps: number): number {
   let steps = 0;
   for (
     let address = hashes.due(keyspace.nowMs);
-    address !== 0 && steps < mostSteps;
+    address !== 0 && steps < maxSteps;
     address = hashes.due(keyspace.nowMs)
   ) {
     entry.locateRecord(table, address);
@@ -85,7 +85,7 @@ export function expireDueFields(database: Database, mostSteps: number): number {
       steps++;
       continue;
     }
-    steps += Math.max(1, expireEarliest(entry.forPeek(), mostSteps - steps));
+    steps += Math.max(1, expireEarliest(entry.forPeek(), maxSteps - steps));
     if (hash.hasTimes) entry.scheduleExpiry(hash.earliestMs);
   }
   return steps;

@@ -9,7 +9,7 @@
 import { NEVER, TimeQueue } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
 import type { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import {
   elementEnd,
@@ -36,13 +36,13 @@ export const IS_TABLE = 1;
 /** The variant of a hash that Redis has converted for expire times. HAS_EXTENSION tells whether a field has one. */
 export const HAD_TIMES = 2;
 /** The latest expire time of a field. */
-export const LATEST_MS = 2 ** 46 - 1;
+export const MAX_EXPIRE_TIME_MS = 2 ** 46 - 1;
 
 /** A hash with few long values stays packed, because a dictionary would take much more memory. */
-const MOST_LONG_FIELDS = 64;
-const MOST_LONG_BYTES = 32 * 1024;
+const MAX_PACKED_LONG_FIELDS = 64;
+const MAX_PACKED_LONG_BYTES = 32 * 1024;
 /** LISTPACK_MAX_SAFETY_SIZE in Redis. */
-const MOST_LISTPACK_BYTES = 2 ** 30;
+const MAX_LISTPACK_BYTES = 2 ** 30;
 
 export class Hash {
   /** The current field and its value. */
@@ -52,7 +52,7 @@ export class Hash {
   valueStart = 0;
   valueEnd = 0;
   /** The offset of the current field in the packed form, or its position in the dictionary. */
-  private place = 0;
+  private cursor = 0;
   /** The number of fields before the one that {@link next} gives, and the offset of that one in the packed form. */
   private position = 0;
   private nextOffset = 0;
@@ -71,7 +71,7 @@ export class Hash {
   get expiresAtMs(): number {
     if (!this.hasTimes) return NEVER;
     const { times } = this;
-    return times === null ? packedTime(this.value, this.place) : times.timeOf(this.place);
+    return times === null ? packedTime(this.value, this.cursor) : times.timeOf(this.cursor);
   }
 
   get earliestMs(): number {
@@ -97,11 +97,11 @@ export class Hash {
     const { dictionary } = this;
     if (dictionary === null) {
       const offset = this.offsetOf(field, start, end);
-      if (offset >= 0) this.showPacked(offset);
+      if (offset >= 0) this.selectPacked(offset);
       return offset >= 0;
     }
     const address = dictionary.find(field, start, end - start);
-    if (address !== NO_ENTRY) this.showEntry(dictionary, address, dictionary.entries.positionOf(address));
+    if (address !== NO_ENTRY) this.selectEntry(dictionary, address, dictionary.entries.positionOf(address));
     return address !== NO_ENTRY;
   }
 
@@ -114,8 +114,8 @@ export class Hash {
   next(): boolean {
     const { value, dictionary, position } = this;
     if (position === value.size) return false;
-    if (dictionary !== null) this.showEntry(dictionary, dictionary.at(position), position);
-    else this.showPacked(position === 0 ? firstOffset(value) : this.nextOffset);
+    if (dictionary !== null) this.selectEntry(dictionary, dictionary.at(position), position);
+    else this.selectPacked(position === 0 ? firstOffset(value) : this.nextOffset);
     this.position++;
     return true;
   }
@@ -169,7 +169,7 @@ export class Hash {
     if (value.large === null) {
       const offset = isMissing ? -1 : this.offsetOf(field, fieldStart, fieldEnd);
       if (this.staysPacked(fieldEnd - fieldStart, end - start, offset < 0)) {
-        this.place = offset < 0 ? value.length : offset;
+        this.cursor = offset < 0 ? value.length : offset;
         if (offset >= 0) this.replacePacked(offset, source, start, end);
         else {
           const addedBytes = packedElementBytes(fieldEnd - fieldStart) + packedElementBytes(end - start);
@@ -184,10 +184,10 @@ export class Hash {
         }
         return offset < 0;
       }
-      this.enlarge();
+      this.convertToLarge();
     }
     const dictionary = value.large as ByteDictionary;
-    this.place = put(dictionary, field, fieldStart, fieldEnd, source, start, end);
+    this.cursor = put(dictionary, field, fieldStart, fieldEnd, source, start, end);
     return dictionary.isNew;
   }
 
@@ -199,7 +199,7 @@ export class Hash {
     if (address === NO_ENTRY) return false;
     const { entries } = dictionary;
     copyBytes(bytes, start, entries.bytesOf(address), entries.valueStart(address), end - start);
-    this.place = dictionary.size - 1;
+    this.cursor = dictionary.size - 1;
     return true;
   }
 
@@ -207,7 +207,7 @@ export class Hash {
   expect(count: number): void {
     const { value } = this;
     if (count > value.limits.hashMaxListpackEntries) value.setVariant(value.variant | IS_TABLE);
-    if ((value.variant & IS_TABLE) !== 0 && count > MOST_LONG_FIELDS) this.enlarge();
+    if ((value.variant & IS_TABLE) !== 0 && count > MAX_PACKED_LONG_FIELDS) this.convertToLarge();
   }
 
   /**
@@ -218,11 +218,11 @@ export class Hash {
     const { dictionary } = this;
     if (dictionary === null) {
       if (!this.staysPacked(this.fieldEnd - this.fieldStart, end - start, false)) return false;
-      this.replacePacked(this.place, source, start, end);
+      this.replacePacked(this.cursor, source, start, end);
       return true;
     }
     const { entries } = dictionary;
-    const address = dictionary.at(this.place);
+    const address = dictionary.at(this.cursor);
     if (!entries.resizeValue(address, end - start)) return false;
     copyBytes(source, start, entries.bytesOf(address), entries.valueStart(address), end - start);
     return true;
@@ -238,13 +238,13 @@ export class Hash {
       if (this.expiresAtMs === NEVER) return;
     } else {
       const isEarliest = atMs < this.earliestMs;
-      if (dictionary === null) this.place += beginTimes(value);
+      if (dictionary === null) this.cursor += beginTimes(value);
       if (isEarliest) value.scheduleExpiry(atMs);
       if (!this.hasTimes) value.setVariant(value.variant | HAD_TIMES | HAS_EXTENSION);
     }
-    if (dictionary === null) return setPackedTime(value, this.place, atMs, isLoaded);
-    (dictionary.times ??= new TimeQueue()).set(this.place, atMs);
-    this.noteLastTime();
+    if (dictionary === null) return setPackedTime(value, this.cursor, atMs, isLoaded);
+    (dictionary.times ??= new TimeQueue()).set(this.cursor, atMs);
+    this.recordLastTime();
   }
 
   /** Removes a field, whose name may lie in this hash. Returns false when there is none. */
@@ -252,7 +252,7 @@ export class Hash {
     const { value, dictionary } = this;
     if (dictionary !== null) {
       const isRemoved = dictionary.remove(field, start, end - start);
-      this.noteLastTime();
+      this.recordLastTime();
       return isRemoved;
     }
     const offset = this.offsetOf(field, start, end);
@@ -272,7 +272,7 @@ export class Hash {
     return this.dictionary?.times ?? null;
   }
 
-  private noteLastTime(): void {
+  private recordLastTime(): void {
     if (this.hasTimes && this.times?.size === 0) this.value.setVariant(this.value.variant & ~HAS_EXTENSION);
   }
 
@@ -304,15 +304,15 @@ export class Hash {
     const { value } = this;
     const count = isNew ? value.count + 1 : value.count;
     if ((value.variant & IS_TABLE) === 0) {
-      const { hashMaxListpackValue: longest, hashMaxListpackEntries } = value.limits;
-      const isWithin = fieldBytes <= longest && valueBytes <= longest && count <= hashMaxListpackEntries;
-      if (isWithin && value.length + fieldBytes + valueBytes <= MOST_LISTPACK_BYTES) return true;
+      const { hashMaxListpackValue: maxLength, hashMaxListpackEntries } = value.limits;
+      const isWithin = fieldBytes <= maxLength && valueBytes <= maxLength && count <= hashMaxListpackEntries;
+      if (isWithin && value.length + fieldBytes + valueBytes <= MAX_LISTPACK_BYTES) return true;
       value.setVariant(value.variant | IS_TABLE);
     }
-    return count <= MOST_LONG_FIELDS && value.length + fieldBytes + valueBytes <= MOST_LONG_BYTES;
+    return count <= MAX_PACKED_LONG_FIELDS && value.length + fieldBytes + valueBytes <= MAX_PACKED_LONG_BYTES;
   }
 
-  private enlarge(): void {
+  private convertToLarge(): void {
     const dictionary = new ByteDictionary(this.value.limits.hashSeed);
     for (this.rewind(); this.next();) {
       const { bytes, expiresAtMs } = this;
@@ -330,10 +330,10 @@ export class Hash {
     this.value.setLarge(dictionary);
   }
 
-  private showPacked(offset: number): void {
+  private selectPacked(offset: number): void {
     const { value } = this;
     const { bytes, start } = value;
-    this.place = offset;
+    this.cursor = offset;
     this.bytes = bytes;
     this.fieldStart = elementStart(bytes, start + offset);
     const valueAt = (this.fieldEnd = elementEnd(bytes, start + offset));
@@ -343,8 +343,8 @@ export class Hash {
     this.nextOffset = end - start;
   }
 
-  private showEntry({ entries }: ByteDictionary, address: number, position: number): void {
-    this.place = position;
+  private selectEntry({ entries }: ByteDictionary, address: number, position: number): void {
+    this.cursor = position;
     this.bytes = entries.bytesOf(address);
     this.fieldStart = entries.keyStart(address);
     this.fieldEnd = this.valueStart = this.fieldStart + entries.keyLength(address);
@@ -363,7 +363,7 @@ function put(
   end: number,
 ): number {
   const { entries } = dictionary;
-  const address = dictionary.place(field, fieldStart, fieldEnd - fieldStart, end - start);
+  const address = dictionary.findOrAdd(field, fieldStart, fieldEnd - fieldStart, end - start);
   copyBytes(source, start, entries.bytesOf(address), entries.valueStart(address), end - start);
   return entries.positionOf(address);
 }

@@ -8,7 +8,7 @@
 import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, type Value } from '../../keyspace/value.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import { elementEnd, elementStart, packedElementBytes, writeElementLength } from '../packed-elements.js';
 
 export const TIME_BYTES = 6;
@@ -69,14 +69,14 @@ export function setPackedTime(value: Value, offset: number, atMs: number, follow
   const isTimed = atMs !== NEVER;
   const oldBytes = offsetAfter(value, offset) - offset;
   // The new offset is computed as if the field had been removed.
-  let place = isTimed ? HEAD_BYTES : value.length - oldBytes;
+  let newOffset = isTimed ? HEAD_BYTES : value.length - oldBytes;
   for (let at = HEAD_BYTES, next = 0; isTimed && at < oldTimedEnd; at = next) {
     next = offsetAfter(value, at);
     if (at === offset) continue;
     if (timeBefore(value.bytes, value.start + next) >= (followsEqual ? atMs + 1 : atMs)) break;
-    place += next - at;
+    newOffset += next - at;
   }
-  if (place === offset && wasTimed && isTimed)
+  if (newOffset === offset && wasTimed && isTimed)
     return writeTimeBefore(value.bytes, value.start + offset + oldBytes, atMs);
 
   const from = value.start + offset;
@@ -98,9 +98,10 @@ export function setPackedTime(value: Value, offset: number, atMs: number, follow
 
   if (newBytes !== oldBytes) value.splice(offset, oldBytes, newBytes, 0);
   const { bytes, start } = value;
-  if (place < offset) bytes.copyWithin(start + place + newBytes, start + place, start + offset);
-  if (place > offset) bytes.copyWithin(start + offset, start + offset + newBytes, start + place + newBytes);
-  copyBytes(pair, 0, bytes, start + place, newBytes);
+  if (newOffset < offset) bytes.copyWithin(start + newOffset + newBytes, start + newOffset, start + offset);
+  if (newOffset > offset)
+    bytes.copyWithin(start + offset, start + offset + newBytes, start + newOffset + newBytes);
+  copyBytes(pair, 0, bytes, start + newOffset, newBytes);
   moving.clear();
   growTimed(value, (isTimed ? newBytes : 0) - (wasTimed ? oldBytes : 0));
 }

@@ -7,7 +7,7 @@ import type { PackedElement } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
-import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
+import { isBorderLength, MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import {
@@ -19,7 +19,7 @@ import {
   type CompactReader,
 } from '../loading.js';
 import { NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { HAD_TIMES, Hash, IS_TABLE, LATEST_MS } from './hash.js';
+import { HAD_TIMES, Hash, IS_TABLE, MAX_EXPIRE_TIME_MS } from './hash.js';
 import { templateLoaders } from './template-loaders.js';
 
 /** Valkey's time for a field that has none. Redis writes 0. */
@@ -29,7 +29,7 @@ const loadedField = new ByteRange();
 const loadedValue = new ByteRange();
 
 export function hasBorderElement(value: Value): boolean {
-  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  if (value.sizeBytes < MIN_BORDER_BYTES) return false;
   for (const hash = new Hash(value); hash.next();) {
     if (isBorderLength(hash.fieldEnd - hash.fieldStart) || isBorderLength(hash.valueEnd - hash.valueStart))
       return true;
@@ -51,7 +51,7 @@ export function encode(value: Value, output: RdbOutput): Steps {
     output.int64(new Hash(value).earliestMs);
   if (type !== ValueTypeCode.HashListpack && type !== ValueTypeCode.HashListpackEx)
     return encodePairs(new Hash(value), type, output);
-  if (value.length >= SHORTEST_BORDER_BYTES) encodeLongListpack(new Hash(value), output);
+  if (value.length >= MIN_BORDER_BYTES) encodeLongListpack(new Hash(value), output);
   else {
     const at = staged(value.bytes, value.start, value.length);
     const end = at + value.length;
@@ -103,7 +103,7 @@ export const loaders: ValueType['loaders'] = {
   ...templateLoaders,
 };
 
-export const wholeLoaders: ValueType['wholeLoaders'] = {
+export const fastLoaders: ValueType['fastLoaders'] = {
   [ValueTypeCode.HashListpack]: loadListpack,
   [ValueTypeCode.HashListpackEx]: loadTimedListpack,
 };
@@ -147,7 +147,7 @@ function addValkeyPair(input: RdbInput, hash: Hash): boolean {
     hash,
     loadedField,
     loadedValue,
-    atMs === VALKEY_NEVER ? NEVER : checked(Math.min(atMs, LATEST_MS)),
+    atMs === VALKEY_NEVER ? NEVER : checked(Math.min(atMs, MAX_EXPIRE_TIME_MS)),
   );
 }
 
@@ -183,7 +183,7 @@ function loadTimedListpack(value: Value, input: RdbInput): boolean {
   const elements = listElements(input.blob());
   if (elements <= 0 || elements % 3 !== 0 || elements > 3 * hashMaxListpackEntries) return false;
   value.setVariant(HAD_TIMES | HAS_EXTENSION);
-  const length = kernels.packTimed(elements, limitForKernel(hashMaxListpackValue), LATEST_MS);
+  const length = kernels.packTimed(elements, limitForKernel(hashMaxListpackValue), MAX_EXPIRE_TIME_MS);
   return fillPacked(value, length, (elements / 3) | 0, input);
 }
 
@@ -191,7 +191,7 @@ function loadTimedListpack(value: Value, input: RdbInput): boolean {
 function checked(atMs: PackedElement): number {
   if (typeof atMs !== 'number' || atMs < 0 || atMs >= 2 ** 48)
     return corrupt('Invalid expire time of a hash field');
-  return Math.min(Math.max(atMs, 1), LATEST_MS);
+  return Math.min(Math.max(atMs, 1), MAX_EXPIRE_TIME_MS);
 }
 
 function add(hash: Hash, field: ByteRange, value: ByteRange, atMs: number, isMissing = false): boolean {

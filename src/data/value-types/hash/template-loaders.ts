@@ -27,12 +27,12 @@ const loadedValue = new ByteRange();
 
 export const templateLoaders: ValueType['loaders'] = {
   [ValueTypeCode.TemplateListpack]: (value) =>
-    afterNames(ownNames(), (names) => (input) => fill(value, names, readValues(input))),
+    afterNames(inlineNames(), (names) => (input) => fill(value, names, readValues(input))),
   [ValueTypeCode.TemplateListpackById]: (value) => (input) => {
     const values = readValues(input);
     return fill(value, namesOfTemplate(input, values.safeIntegerAt(0)), values);
   },
-  [ValueTypeCode.TemplateStrings]: (value) => afterNames(ownNames(), (names) => loadStrings(value, names)),
+  [ValueTypeCode.TemplateStrings]: (value) => afterNames(inlineNames(), (names) => loadStrings(value, names)),
   [ValueTypeCode.TemplateStringsById]: (value) =>
     afterNames(
       (input) => namesOfTemplate(input, input.lengthOf()),
@@ -53,7 +53,7 @@ function afterNames(readNames: NamesStep, load: (names: RdbInput) => LoadStep): 
   };
 }
 
-function ownNames(): NamesStep {
+function inlineNames(): NamesStep {
   const names = new FieldNames();
   return (input) => {
     if (names.isComplete) {

@@ -3,7 +3,7 @@ import { NEVER } from '../../keyspace/store/time-queue.js';
 import { HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import { inGroups, type ValueType } from '../value-type.js';
 import { HAD_TIMES, Hash, IS_TABLE } from './hash.js';
-import { encode, hasBorderElement, loaders, rdbType, wholeLoaders } from './rdb.js';
+import { encode, hasBorderElement, loaders, rdbType, fastLoaders } from './rdb.js';
 
 export const HASH: ValueType<Hash> = {
   code: TypeCode.Hash,
@@ -23,7 +23,7 @@ export const HASH: ValueType<Hash> = {
   rdbType,
   encode,
   loaders,
-  wholeLoaders,
+  fastLoaders,
   commands,
 };
 

@@ -7,24 +7,24 @@
  */
 import { Deque } from '../../keyspace/store/deque.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import { ListNode } from './list-node.js';
 import { after, before, framedBytes, removeFromRun, trimRun } from './runs.js';
 
 /** The size of a list's objects on V8's heap. */
-const OWN_BYTES = 256;
+const HEAP_OVERHEAD_BYTES = 256;
 /** A new node has room for this share of the list, within the limits below. */
 const NODE_SHARE = 1 / 4;
-const SMALLEST_NODE_BYTES = 2 * 1024;
-const LARGEST_NODE_BYTES = 64 * 1024;
+const MIN_NODE_BYTES = 2 * 1024;
+const MAX_NODE_BYTES = 64 * 1024;
 /** Long elements share a node up to this size, because each node has several objects on the heap. */
 const LONG_NODE_BYTES = 16 * 1024;
-const FEWEST_NODE_ELEMENTS = 8;
-const MOST_JOINED_BYTES = 4 * 1024;
+const MIN_NODE_ELEMENTS = 8;
+const MAX_JOINED_BYTES = 4 * 1024;
 /** Limits on the elements per node, which bound the walk to an index. A new node has room for about the first number. */
 export const USUAL_NODE_ELEMENTS = 512;
-const MOST_NODE_ELEMENTS = 1024;
+const MAX_NODE_ELEMENTS = 1024;
 const LONG_ELEMENT_BYTES = 4096;
 
 export class LargeList extends LargeValue {
@@ -42,7 +42,7 @@ export class LargeList extends LargeValue {
   }
 
   get sizeBytes(): number {
-    return OWN_BYTES + this.nodeBytes;
+    return HEAP_OVERHEAD_BYTES + this.nodeBytes;
   }
 
   /** The index in the list of the first element of a node. */
@@ -70,7 +70,7 @@ export class LargeList extends LargeValue {
     const sizeBytes = framedBytes(end - start);
     if (sizeBytes > LONG_ELEMENT_BYTES) this.hadLongElement = true;
     let node = this.outer(toHead);
-    if (node === null || node.roomAt(toHead) < sizeBytes || node.count >= MOST_NODE_ELEMENTS) {
+    if (node === null || node.roomAt(toHead) < sizeBytes || node.count >= MAX_NODE_ELEMENTS) {
       if (node !== null && isSparse(node)) this.shrink(node);
       node = ListNode.withRoom(this.roomFor(sizeBytes), toHead);
       this.link(node, toHead);
@@ -106,7 +106,7 @@ export class LargeList extends LargeValue {
       this.unlink(atHead).free();
     }
     const node = this.outer(atHead);
-    if (node !== null && node.spareBytes > this.length + 2 * SMALLEST_NODE_BYTES && isSparse(node))
+    if (node !== null && node.spareBytes > this.length + 2 * MIN_NODE_BYTES && isSparse(node))
       this.shrink(node);
   }
 
@@ -162,22 +162,22 @@ export class LargeList extends LargeValue {
   private roomFor(sizeBytes: number): number {
     const usualBytes = (USUAL_NODE_ELEMENTS * this.length) / (this.count + 1);
     const roomBytes = Math.max(
-      SMALLEST_NODE_BYTES,
-      Math.min(FEWEST_NODE_ELEMENTS * sizeBytes, LONG_NODE_BYTES),
-      Math.min(this.length * NODE_SHARE, usualBytes, LARGEST_NODE_BYTES),
+      MIN_NODE_BYTES,
+      Math.min(MIN_NODE_ELEMENTS * sizeBytes, LONG_NODE_BYTES),
+      Math.min(this.length * NODE_SHARE, usualBytes, MAX_NODE_BYTES),
     );
     return Math.max(1, Math.floor(roomBytes / sizeBytes)) * sizeBytes;
   }
 
   /** Detaches nodes at one end while `visit` returns true, and attaches them again. `visit` may change them. */
   private rework(atHead: boolean, visit: (node: ListNode) => boolean): void {
-    const taken: ListNode[] = [];
-    for (let goesOn = true; goesOn && this.nodes.length > 0;) {
+    const detached: ListNode[] = [];
+    for (let continues = true; continues && this.nodes.length > 0;) {
       const node = this.unlink(atHead);
-      taken.push(node);
-      goesOn = visit(node);
+      detached.push(node);
+      continues = visit(node);
     }
-    for (let i = taken.length - 1; i >= 0; i--) this.attach(taken[i], atHead, i === 0);
+    for (let i = detached.length - 1; i >= 0; i--) this.attach(detached[i], atHead, i === 0);
   }
 
   /** @param isOutermost the node keeps its room for the next pushes */
@@ -189,7 +189,7 @@ export class LargeList extends LargeValue {
       inner.absorb(node, toHead);
       this.tally(inner, 1);
     } else {
-      if (isMostlyFree(node) && (!isOutermost || node.spareBytes > LARGEST_NODE_BYTES)) node.shrink();
+      if (isMostlyFree(node) && (!isOutermost || node.spareBytes > MAX_NODE_BYTES)) node.shrink();
       return this.link(node, toHead);
     }
     node.free();
@@ -239,12 +239,12 @@ export class LargeList extends LargeValue {
 
 function areSmall(first: ListNode, second: ListNode): boolean {
   return (
-    first.length + second.length <= MOST_JOINED_BYTES && first.count + second.count <= USUAL_NODE_ELEMENTS
+    first.length + second.length <= MAX_JOINED_BYTES && first.count + second.count <= USUAL_NODE_ELEMENTS
   );
 }
 
 function isOverfull({ count, length }: ListNode): boolean {
-  return count > MOST_NODE_ELEMENTS || (count > 1 && length > 2 * LARGEST_NODE_BYTES);
+  return count > MAX_NODE_ELEMENTS || (count > 1 && length > 2 * MAX_NODE_BYTES);
 }
 
 /** The constant keeps a small node from being shrunk again and again. */

@@ -7,11 +7,11 @@ import {
   relocateBlock,
 } from '../../keyspace/store/blocks.js';
 import { packedSizeOfBytes } from '../../rdb/listpack-size.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { listpackBytesIn, putElement, type Run } from './runs.js';
 
 /** The size of the node's object on V8's heap, and of its slot in the list. */
-const OWN_BYTES = 112;
+const HEAP_OVERHEAD_BYTES = 112;
 
 export class ListNode implements Run {
   length = 0;
@@ -38,7 +38,7 @@ export class ListNode implements Run {
   }
 
   get sizeBytes(): number {
-    return this.capacity + BLOCK_OVERHEAD_BYTES + OWN_BYTES;
+    return this.capacity + BLOCK_OVERHEAD_BYTES + HEAP_OVERHEAD_BYTES;
   }
 
   get spareBytes(): number {

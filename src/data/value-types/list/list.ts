@@ -6,7 +6,13 @@
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { LISTPACK_OVERHEAD_BYTES } from '../../rdb/listpack-size.js';
-import { allocateBytes, copyBytes, equalBytes, NO_BYTES, viewOf } from '../../../base/resp/byte-ranges.js';
+import {
+  allocateBytes,
+  copyBytes,
+  equalBytes,
+  NO_BYTES,
+  viewOf,
+} from '../../../base/resp/buffer-operations.js';
 import { writeHeader } from '../../../base/resp/number-bytes.js';
 import type { OutputBuffer } from '../../../base/resp/output-buffer.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
@@ -30,14 +36,14 @@ export const IS_QUICKLIST = 1;
 export const SAFETY_LIMIT_BYTES = 8192;
 
 /** A run of this size fits into Redis's smallest listpack of 4 KiB, so its exact size there need not be computed. */
-export const MOST_PACKED_BYTES = 3840;
+export const MAX_PACKED_LIST_BYTES = 3840;
 /** A few long elements stay packed as long as they fit into a record. */
-const MOST_LONG_ELEMENTS = 32;
-const MOST_LONG_BYTES = 8000;
+const MAX_PACKED_LONG_ELEMENTS = 32;
+const MAX_PACKED_LONG_BYTES = 8000;
 const REPACKED_BYTES = 1024;
 
-const FEWEST_ENCODED_AT_ONCE = 16;
-const LONGEST_SHORT_ELEMENT = 99;
+const MIN_ENCODE_BATCH_SIZE = 16;
+const MAX_SHORT_ELEMENT_BYTES = 99;
 const ENCODED_BYTES = 8 * 1024;
 const DOLLAR = 36;
 /** A line end as a little-endian word. */
@@ -45,7 +51,7 @@ const CRLF = 0x0a0d;
 
 const repacked = allocateBytes(REPACKED_BYTES);
 /** A buffer for encoded elements, with room for one more short element and its header. */
-const encoded = allocateBytes(ENCODED_BYTES + 2 * LONGEST_SHORT_ELEMENT);
+const encoded = allocateBytes(ENCODED_BYTES + 2 * MAX_SHORT_ELEMENT_BYTES);
 
 /** The maximum bytes in one listpack for a value of `list-max-listpack-size`. */
 export function listpackLimitBytes(setting: number): number {
@@ -85,9 +91,9 @@ export class List {
   seek(index: number): void {
     const { large } = this;
     this.index = index;
-    if (large === null) return this.show(positionOf(this.enter(this.value), index));
+    if (large === null) return this.select(positionOf(this.enter(this.value), index));
     const node = large.nodes.at((this.nodePosition = large.find(index)));
-    this.show(positionOf(this.enter(node), index - large.indexOf(node)));
+    this.select(positionOf(this.enter(node), index - large.indexOf(node)));
   }
 
   next(): boolean {
@@ -95,7 +101,7 @@ export class List {
       const at = after(this.bytes, this.at);
       if (at < this.runEnd) {
         this.index++;
-        this.show(at);
+        this.select(at);
         return true;
       }
     }
@@ -109,7 +115,7 @@ export class List {
     if (this.at === this.runStart) this.seek(this.index - 1);
     else {
       this.index--;
-      this.show(before(this.bytes, this.at));
+      this.select(before(this.bytes, this.at));
     }
     return true;
   }
@@ -117,7 +123,7 @@ export class List {
   /** Writes the current element and the next ones, `count` in all. Short ones are encoded many at a time. */
   writeTo(reply: OutputBuffer, count: number): void {
     for (let left = count; ; this.next()) {
-      if (left >= FEWEST_ENCODED_AT_ONCE) left -= this.writeShortElements(reply, left - 1);
+      if (left >= MIN_ENCODE_BATCH_SIZE) left -= this.writeShortElements(reply, left - 1);
       reply.bulkBuffer(this.bytes, this.start, this.end);
       if (--left === 0) return;
     }
@@ -141,9 +147,10 @@ export class List {
   /** For a load; see {@link LargeList.appendRun}. {@link settleEncoding} must follow. */
   appendRun(source: Buffer, start: number, length: number, count: number, listpackBytes: number): void {
     const { value } = this;
-    const mostBytes = value.count + count <= MOST_LONG_ELEMENTS ? MOST_LONG_BYTES : MOST_PACKED_BYTES;
-    if (value.large !== null || value.length + length > mostBytes)
-      return this.enlarge().appendRun(source, start, length, count, listpackBytes);
+    const maxBytes =
+      value.count + count <= MAX_PACKED_LONG_ELEMENTS ? MAX_PACKED_LONG_BYTES : MAX_PACKED_LIST_BYTES;
+    if (value.large !== null || value.length + length > maxBytes)
+      return this.convertToLarge().appendRun(source, start, length, count, listpackBytes);
     const at = value.splice(value.length, 0, length, count);
     copyBytes(source, start, value.bytes, at, length);
   }
@@ -191,7 +198,7 @@ export class List {
     return run;
   }
 
-  private show(at: number): void {
+  private select(at: number): void {
     this.at = at;
     this.start = elementStart(this.bytes, at);
     this.end = elementEnd(this.bytes, at);
@@ -207,7 +214,7 @@ export class List {
     for (; count < limit && used < ENCODED_BYTES; count++) {
       const length = source.getUint8(at);
       const next = at + length + 2;
-      if (length > LONGEST_SHORT_ELEMENT || next === this.runEnd) break;
+      if (length > MAX_SHORT_ELEMENT_BYTES || next === this.runEnd) break;
       used = writeHeader(encoded, used, DOLLAR, length);
       // The last word may reach into the next element, which has at least two bytes.
       for (let i = 0; i < length; i += 4) target.setInt32(used + i, source.getInt32(at + 1 + i, true), true);
@@ -218,7 +225,7 @@ export class List {
     if (count === 0) return 0;
     reply.encodedBulks(encoded, 0, used);
     this.index += count;
-    this.show(at);
+    this.select(at);
     return count;
   }
 
@@ -244,13 +251,13 @@ export class List {
   private prepareGrowth(length: number): LargeList | null {
     const { value } = this;
     if (value.variant !== IS_QUICKLIST && !this.fitsListpack(length, 1, 1)) value.setVariant(IS_QUICKLIST);
-    const mostBytes = value.count < MOST_LONG_ELEMENTS ? MOST_LONG_BYTES : MOST_PACKED_BYTES;
-    if (value.large !== null || value.length + framedBytes(length) <= mostBytes) return this.large;
-    return this.enlarge();
+    const maxBytes = value.count < MAX_PACKED_LONG_ELEMENTS ? MAX_PACKED_LONG_BYTES : MAX_PACKED_LIST_BYTES;
+    if (value.large !== null || value.length + framedBytes(length) <= maxBytes) return this.large;
+    return this.convertToLarge();
   }
 
   /** Returns the large form, which it makes if necessary. */
-  private enlarge(): LargeList {
+  private convertToLarge(): LargeList {
     if (this.large !== null) return this.large;
     const large = new LargeList();
     for (this.rewind(); this.next();) large.push(false, this.bytes, this.start, this.end);
@@ -277,7 +284,7 @@ export class List {
     const { value, large } = this;
     const setting = value.limits.listMaxListpackSize;
     if (setting >= 0 && (value.size + addedElements) * divisor > listpackLimitCount(setting)) return false;
-    if (large === null && (value.length + addedBytes) * divisor <= MOST_PACKED_BYTES) return true;
+    if (large === null && (value.length + addedBytes) * divisor <= MAX_PACKED_LIST_BYTES) return true;
     const sizeBytes = large?.listpackBytes ?? listpackBytesIn(value.bytes, value.start, value.end);
     return (
       (LISTPACK_OVERHEAD_BYTES + sizeBytes + addedBytes) * (setting < 0 ? divisor : 1) <=

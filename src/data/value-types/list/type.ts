@@ -11,7 +11,7 @@ import {
   isBorderLength,
   LISTPACK_OVERHEAD_BYTES,
   packedSizeOfBytes,
-  SHORTEST_BORDER_BYTES,
+  MIN_BORDER_BYTES,
 } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
@@ -23,13 +23,13 @@ import {
   List,
   listpackLimitBytes,
   listpackLimitCount,
-  MOST_PACKED_BYTES,
+  MAX_PACKED_LIST_BYTES,
   SAFETY_LIMIT_BYTES,
 } from './list.js';
 import type { ListNode } from './list-node.js';
 
 /** Longer lists are not written with the same nodes that Redis would have, because grouping their elements first would take too long. */
-const MOST_GROUPED_ELEMENTS = 2048;
+const MAX_GROUPED_ELEMENTS = 2048;
 /** The number of elements in a typical quicklist node of Redis, to estimate the effort of freeing a list. */
 const NODE_ELEMENTS = 128;
 const BROKEN_QUICKLIST = 'Quicklist integrity check failed.';
@@ -60,7 +60,7 @@ export const LIST: ValueType<List> = {
       () => 1,
     ),
   },
-  wholeLoaders: { [ValueTypeCode.ListQuicklist2]: loadOneNode },
+  fastLoaders: { [ValueTypeCode.ListQuicklist2]: loadOneNode },
   commands(key, value) {
     const list = new List(value);
     return inGroups(['RPUSH', key], list.size, () => (list.next() ? [textOf(list)] : []));
@@ -72,22 +72,26 @@ function textOf({ bytes, start, end }: List): string {
 }
 
 function hasBorderElement(value: Value): boolean {
-  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  if (value.sizeBytes < MIN_BORDER_BYTES) return false;
   for (const list = new List(value); list.next();) if (isBorderLength(list.end - list.start)) return true;
   return false;
 }
 
 function rdbType({ size, large }: Value): ValueTypeCode {
-  const isGrouped = size <= MOST_GROUPED_ELEMENTS || !(large as LargeList).hadLongElement;
+  const isGrouped = size <= MAX_GROUPED_ELEMENTS || !(large as LargeList).hadLongElement;
   return isGrouped ? ValueTypeCode.ListQuicklist2 : ValueTypeCode.List;
 }
 
 function encode(value: Value, output: RdbOutput): Steps {
   const { large, length, count, limits } = value;
   if (rdbType(value) === ValueTypeCode.List) return encodeElements(new List(value), output);
-  if (value.size > MOST_GROUPED_ELEMENTS)
+  if (value.size > MAX_GROUPED_ELEMENTS)
     return encodeRuns(large as LargeList, limits.listMaxListpackSize, output);
-  if (large !== null || length > MOST_PACKED_BYTES || count > listpackLimitCount(limits.listMaxListpackSize))
+  if (
+    large !== null ||
+    length > MAX_PACKED_LIST_BYTES ||
+    count > listpackLimitCount(limits.listMaxListpackSize)
+  )
     return encodeNodes(new List(value), output);
   output.lengthOf(1);
   encodeRun(staged(value.bytes, value.start, length), count, output);
@@ -193,7 +197,7 @@ function loadOneNode(value: Value, input: RdbInput): boolean {
   const count = listElements(input.blob());
   if (count <= 0 || count > listpackLimitCount(value.limits.listMaxListpackSize)) return false;
   const length = kernels.packRun(0, count);
-  return length <= MOST_PACKED_BYTES && fillPacked(value, length, count, input);
+  return length <= MAX_PACKED_LIST_BYTES && fillPacked(value, length, count, input);
 }
 
 function readNode(list: List, input: RdbInput): void {

@@ -3,10 +3,10 @@
  * The width follows from the length and the count. It grows with the members and never shrinks.
  */
 import type { Value } from '../../keyspace/value.js';
-import { viewOf } from '../../../base/resp/byte-ranges.js';
-import { integerIn, LONGEST_INTEGER } from '../../../base/resp/number-bytes.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
+import { integerIn, MAX_INTEGER_LENGTH } from '../../../base/resp/number-bytes.js';
 import { parseInt64, SAFE_DIGITS } from '../../../base/resp/numbers.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 
 /** A number if it is a safe integer, so that equal members are identical. */
 export type Integer = number | bigint;
@@ -19,7 +19,7 @@ export function parseMember(bytes: Buffer, start: number, end: number): Integer 
   const safe = integerIn(bytes, start, end);
   if (!Number.isNaN(safe)) return safe;
   const length = end - start;
-  const mayBeWide = length > SAFE_DIGITS && length <= LONGEST_INTEGER && bytes[start] <= NINE;
+  const mayBeWide = length > SAFE_DIGITS && length <= MAX_INTEGER_LENGTH && bytes[start] <= NINE;
   return mayBeWide ? parseInt64(sliceBytes(bytes, start, length)) : null;
 }
 

@@ -5,9 +5,9 @@
  * {@link MemberSet.next} and {@link MemberSet.seek} choose the current member. It is valid until the next change.
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
-import { NO_BYTES, withView, writeLatin1 } from '../../../base/resp/byte-ranges.js';
-import { integerLength, LONGEST_INTEGER, writeInteger } from '../../../base/resp/number-bytes.js';
-import { ByteDictionary, leavesFew, NO_ENTRY } from '../dictionary/byte-dictionary.js';
+import { NO_BYTES, withView, writeLatin1 } from '../../../base/resp/buffer-operations.js';
+import { integerLength, MAX_INTEGER_LENGTH, writeInteger } from '../../../base/resp/number-bytes.js';
+import { ByteDictionary, isCopyCheaper, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, isElement, packedElementBytes, writeElement } from '../packed-elements.js';
 import { findInteger, insertInteger, integerAt, parseMember, removeInteger, type Integer } from './intset.js';
 
@@ -17,8 +17,8 @@ export const IS_LISTPACK = 1;
 export const IS_TABLE = 2;
 
 /** A set with few long members stays packed, because a dictionary would take much more memory. */
-const MOST_LONG_MEMBERS = 64;
-const MOST_LONG_BYTES = 32 * 1024;
+const MAX_PACKED_LONG_MEMBERS = 64;
+const MAX_PACKED_LONG_BYTES = 32 * 1024;
 
 export class MemberSet {
   /** The current member. */
@@ -57,12 +57,12 @@ export class MemberSet {
       this.bytes = entries.bytesOf(address);
       this.start = entries.keyStart(address);
       this.end = this.start + entries.keyLength(address);
-    } else if (value.variant === IS_INTSET) this.showInteger(integerAt(value, position));
+    } else if (value.variant === IS_INTSET) this.selectInteger(integerAt(value, position));
     else if (position !== this.position) {
       const { bytes } = value;
-      const goesOn = this.position !== -1 && position > this.position;
-      let at = goesOn ? this.end : value.start;
-      for (let i = goesOn ? this.position + 1 : 0; i < position; i++) at = elementEnd(bytes, at);
+      const continues = this.position !== -1 && position > this.position;
+      let at = continues ? this.end : value.start;
+      for (let i = continues ? this.position + 1 : 0; i < position; i++) at = elementEnd(bytes, at);
       this.bytes = bytes;
       this.start = elementStart(bytes, at);
       this.end = elementEnd(bytes, at);
@@ -117,7 +117,7 @@ export class MemberSet {
       this.copyToDictionary([]);
     }
     const dictionary = value.large as ByteDictionary;
-    dictionary.place(member, start, end - start, 0);
+    dictionary.findOrAdd(member, start, end - start, 0);
     return dictionary.isNew;
   }
 
@@ -142,7 +142,7 @@ export class MemberSet {
 
   /** Removes the members at ascending positions. */
   removeAt(positions: readonly number[]): void {
-    if (this.dictionary !== null && leavesFew(this.size, positions.length))
+    if (this.dictionary !== null && isCopyCheaper(this.size, positions.length))
       return this.copyToDictionary(positions);
     this.dictionary?.beginRemoval();
     for (let i = positions.length - 1; i >= 0; i--) {
@@ -200,7 +200,7 @@ export class MemberSet {
       if (value.count < setMaxListpackEntries && memberBytes <= setMaxListpackValue) return true;
       value.setVariant(IS_TABLE);
     }
-    return value.count < MOST_LONG_MEMBERS && value.length + memberBytes <= MOST_LONG_BYTES;
+    return value.count < MAX_PACKED_LONG_MEMBERS && value.length + memberBytes <= MAX_PACKED_LONG_BYTES;
   }
 
   /** @param dropped the ascending positions of the members to leave out */
@@ -211,14 +211,14 @@ export class MemberSet {
       if (next < dropped.length && dropped[next] === position) next++;
       else {
         this.seek(position);
-        dictionary.place(this.bytes, this.start, this.end - this.start, 0);
+        dictionary.findOrAdd(this.bytes, this.start, this.end - this.start, 0);
       }
     }
     this.value.setLarge(dictionary);
   }
 
-  private showInteger(integer: Integer): void {
-    if (this.digits === NO_BYTES) this.digits = withView(Buffer.allocUnsafe(LONGEST_INTEGER));
+  private selectInteger(integer: Integer): void {
+    if (this.digits === NO_BYTES) this.digits = withView(Buffer.allocUnsafe(MAX_INTEGER_LENGTH));
     this.bytes = this.digits;
     this.start = 0;
     this.end =

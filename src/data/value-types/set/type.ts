@@ -1,14 +1,14 @@
 /** The type descriptor of sets. */
-import { DECLINED, LONGEST_STRING, PACKED } from '../../kernels/code/areas.js';
+import { DECLINED, MAX_STRING, PACKED } from '../../kernels/code/areas.js';
 import { kernels, staged, workspace } from '../../kernels/workspace.js';
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { readIntset, readListpack } from '../../rdb/compact-encodings.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
-import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
+import { isBorderLength, MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { allocateBytes, copyBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import { NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
 import {
   compact,
@@ -51,7 +51,7 @@ export const SET: ValueType<MemberSet> = {
       return loadCompact(value, readListpack, 'Set listpack');
     },
   },
-  wholeLoaders: {
+  fastLoaders: {
     [ValueTypeCode.Set]: loadFewMembers,
     [ValueTypeCode.SetIntset]: loadIntset,
     [ValueTypeCode.SetListpack]: loadListpack,
@@ -67,7 +67,7 @@ function textOf({ bytes, start, end }: MemberSet): string {
 }
 
 function hasBorderElement(value: Value): boolean {
-  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  if (value.sizeBytes < MIN_BORDER_BYTES) return false;
   for (const set = new MemberSet(value); set.next();) if (isBorderLength(set.end - set.start)) return true;
   return false;
 }
@@ -89,7 +89,7 @@ function encode(value: Value, output: RdbOutput): Steps {
     viewOf(intset).setUint32(4, value.count, true);
     copyBytes(value.bytes, value.start, intset, INTSET_HEADER_BYTES, value.length);
     output.range(intset, 0, sizeBytes);
-  } else if (value.large === null && value.length < SHORTEST_BORDER_BYTES) {
+  } else if (value.large === null && value.length < MIN_BORDER_BYTES) {
     const at = staged(value.bytes, value.start, value.length);
     output.encodedListpack(kernels.encodeNamed(at, at + value.length));
   } else {
@@ -137,7 +137,7 @@ function loadFewMembers(value: Value, input: RdbInput): boolean {
     loaded.clear();
     // A set that begins with an integer may be an intset.
     if (i === 0 && parseMember(bytes, start, end) !== null) return false;
-    if (end - start > setMaxListpackValue || to + end - start > PACKED + LONGEST_STRING) return false;
+    if (end - start > setMaxListpackValue || to + end - start > PACKED + MAX_STRING) return false;
     to = writeElement(workspace, to, bytes, start, end);
   }
   if (kernels.findRepeated(count) === DECLINED) return false;
@@ -157,7 +157,7 @@ function loadListpack(value: Value, input: RdbInput): boolean {
 function loadIntset(value: Value, input: RdbInput): boolean {
   const { bytes, start, end } = input.blob();
   const length = end - start - INTSET_HEADER_BYTES;
-  if (length <= 0 || length > LONGEST_STRING) return false;
+  if (length <= 0 || length > MAX_STRING) return false;
   const width = viewOf(bytes).getUint32(start, true);
   const count = viewOf(bytes).getUint32(start + 4, true);
   if (count * width !== length || count > value.limits.setMaxIntsetEntries) return false;

@@ -1,5 +1,5 @@
 /** A boundary in the order of a sorted set, which is by score and then by member. Searches count the members before it. */
-import { compareRanges } from '../../../base/resp/byte-ranges.js';
+import { compareRanges } from '../../../base/resp/buffer-operations.js';
 
 class Boundary {
   /** NaN if only members are compared. All scores of the set must then be equal. */

@@ -1,14 +1,15 @@
 /** A score as an element of a packed sorted set: a whole number from 0 to 2^48 in up to six bytes, or a double. */
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 
 const DOUBLE_BYTES = 8;
-const WHOLE_SCORE_LIMIT = 2 ** 48;
+const INTEGER_SCORE_LIMIT = 2 ** 48;
 
 /** The size of the element for a score. */
 export function packedScoreBytes(score: number): number {
   if (score > 0 && (score | 0) === score) return 5 - (Math.clz32(score) >> 3);
-  const isWhole = Number.isInteger(score) && score >= 0 && score < WHOLE_SCORE_LIMIT && !Object.is(score, -0);
-  if (!isWhole) return 1 + DOUBLE_BYTES;
+  const isInteger =
+    Number.isInteger(score) && score >= 0 && score < INTEGER_SCORE_LIMIT && !Object.is(score, -0);
+  if (!isInteger) return 1 + DOUBLE_BYTES;
   let sizeBytes = 1;
   for (let bound = 1; bound <= score; bound *= 256) sizeBytes++;
   return sizeBytes;

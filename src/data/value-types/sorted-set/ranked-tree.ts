@@ -15,7 +15,7 @@ import {
   freeSharedBlock,
   relocateBlock,
 } from '../../keyspace/store/blocks.js';
-import { copyBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import { segmentOf, type EntrySegments } from '../dictionary/entry-segments.js';
 import type { Boundary } from './boundary.js';
 
@@ -35,7 +35,7 @@ export const LOADED_SLOTS = SLOTS - END_SLOTS;
 const SLOT_BYTES = 12;
 const ADDRESS_OFFSET = 8;
 /** Up to this many slots, a loop moves them faster than a call into C++. */
-const MOST_SLOTS_IN_LOOP = 12;
+const MAX_SLOTS_IN_LOOP = 12;
 /** The memory of a node: its block, its object and its slots in the parent. */
 const NODE_BYTES = SLOTS * SLOT_BYTES + BLOCK_OVERHEAD_BYTES + 160;
 /** A visit of a node takes about as long as copying this many bytes. */
@@ -98,7 +98,7 @@ class Node {
 
   /** @param from counts from the beginning of the block, as `to` does */
   private move(from: number, to: number, slots: number): void {
-    if (slots > MOST_SLOTS_IN_LOOP) {
+    if (slots > MAX_SLOTS_IN_LOOP) {
       this.block.copyWithin(to * SLOT_BYTES, from * SLOT_BYTES, (from + slots) * SLOT_BYTES);
       return;
     }
@@ -266,8 +266,8 @@ export class RankedTree {
    * Removes members from a rank on, at most up to the end of their leaf. Returns their number.
    * @param removed receives their addresses, and has room for a whole leaf
    */
-  remove(rank: number, mostMembers: number, removed: Int32Array): number {
-    const count = this.removeBelow(this.writableRoot(), rank, mostMembers, removed);
+  remove(rank: number, maxMembers: number, removed: Int32Array): number {
+    const count = this.removeBelow(this.writableRoot(), rank, maxMembers, removed);
     while (!this.root.isLeaf && this.root.count === 1) {
       this.release(this.root);
       this.root = this.root.children[0];
@@ -391,16 +391,16 @@ export class RankedTree {
     return right;
   }
 
-  private removeBelow(node: Node, rank: number, mostMembers: number, removed: Int32Array): number {
+  private removeBelow(node: Node, rank: number, maxMembers: number, removed: Int32Array): number {
     if (node.isLeaf) {
-      const count = Math.min(mostMembers, node.count - rank);
+      const count = Math.min(maxMembers, node.count - rank);
       for (let i = 0; i < count; i++) removed[i] = node.addressAt(rank + i);
       node.close(rank, count);
       return count;
     }
     const index = node.childAt(rank);
     const child = this.writableChild(node, index);
-    const count = this.removeBelow(child, rank - node.rankOf(index), mostMembers, removed);
+    const count = this.removeBelow(child, rank - node.rankOf(index), maxMembers, removed);
     node.update(index, rank, -count);
     if (child.count === 0) this.removeChild(node, index, index);
     else if (child.count <= SPARSE && !this.join(node, index)) this.join(node, index - 1);

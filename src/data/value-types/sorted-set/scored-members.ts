@@ -1,7 +1,7 @@
 /** The large form of a sorted set: a dictionary with the score as the value of each member, and a tree of their order. */
 import type { HashSeed } from '../../keyspace/store/key-hash.js';
 import { LargeValue } from '../../keyspace/store/large-value.js';
-import { compareRanges, viewOf } from '../../../base/resp/byte-ranges.js';
+import { compareRanges, viewOf } from '../../../base/resp/buffer-operations.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { segmentOf } from '../dictionary/entry-segments.js';
 import { searched } from './boundary.js';
@@ -64,7 +64,7 @@ export class ScoredMembers extends LargeValue {
 
   /** Adds a new member. @param isLast it sorts after all others */
   insert(bytes: Buffer, start: number, end: number, score: number, isLast: boolean): void {
-    const address = this.dictionary.place(bytes, start, end - start, SCORE_BYTES);
+    const address = this.dictionary.findOrAdd(bytes, start, end - start, SCORE_BYTES);
     this.writeScore(address, score);
     this.order.insert(isLast ? this.size - 1 : this.rankOf(address, score), score, address);
   }
@@ -131,9 +131,9 @@ export class ScoredMembers extends LargeValue {
   remove(rank: number, count: number): void {
     this.dictionary.beginRemoval();
     for (let left = count; left > 0;) {
-      const taken = this.order.remove(rank, left, removed);
-      this.dictionary.removeEntries(removed, taken);
-      left -= taken;
+      const removedCount = this.order.remove(rank, left, removed);
+      this.dictionary.removeEntries(removed, removedCount);
+      left -= removedCount;
     }
     this.dictionary.endRemoval();
   }

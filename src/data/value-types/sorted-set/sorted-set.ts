@@ -6,8 +6,8 @@
  * current member. It is valid until the next change.
  */
 import { TypeCode, type Value } from '../../keyspace/value.js';
-import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
-import { leavesFew, NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
+import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
+import { isCopyCheaper, NO_ENTRY, type ByteDictionary } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, findPair, packedElementBytes, writeElement } from '../packed-elements.js';
 import { searched, type Boundary } from './boundary.js';
 import { packedScoreBytes, scoreAt, writeScore } from './packed-scores.js';
@@ -17,8 +17,8 @@ import { ScoredMembers } from './scored-members.js';
 export const IS_SKIP_LIST = 1;
 
 /** The limits of the packed form, whatever the encoding. Up to them the large form would take several times the memory. */
-export const MOST_PACKED_MEMBERS = 128;
-export const MOST_PACKED_BYTES = 32 * 1024;
+export const MAX_PACKED_MEMBERS = 128;
+export const MAX_PACKED_ZSET_BYTES = 32 * 1024;
 
 /** Members in an order, such as a sorted set after `rewind`. */
 export type Ranked = Readonly<Pick<SortedSet, 'bytes' | 'start' | 'end' | 'score' | 'seek'>>;
@@ -84,7 +84,7 @@ export class SortedSet {
   seek(rank: number): void {
     const { large } = this;
     if (large !== null) {
-      this.showEntry(large, large.order.addressAt(rank));
+      this.selectEntry(large, large.order.addressAt(rank));
       this.score = large.order.scoreAt(rank);
       return;
     }
@@ -107,16 +107,17 @@ export class SortedSet {
   seekEntry(position: number): void {
     const large = this.large as ScoredMembers;
     const address = large.dictionary.at(position);
-    this.showEntry(large, address);
+    this.selectEntry(large, address);
     this.score = large.scoreOf(address);
   }
 
   /** Chooses Redis's encoding for `count` members, the longest of which has the given length. */
-  expect(count: number, longestBytes: number): void {
+  expect(count: number, maxElementBytes: number): void {
     const { value } = this;
     if (value.variant === IS_SKIP_LIST) return;
     const { zsetMaxListpackEntries, zsetMaxListpackValue } = value.limits;
-    if (count > zsetMaxListpackEntries || longestBytes > zsetMaxListpackValue) value.setVariant(IS_SKIP_LIST);
+    if (count > zsetMaxListpackEntries || maxElementBytes > zsetMaxListpackValue)
+      value.setVariant(IS_SKIP_LIST);
   }
 
   /**
@@ -129,18 +130,18 @@ export class SortedSet {
     const stored = this.stored(score);
     if (
       value.large === null &&
-      (value.count >= MOST_PACKED_MEMBERS || value.length + end - start > MOST_PACKED_BYTES)
+      (value.count >= MAX_PACKED_MEMBERS || value.length + end - start > MAX_PACKED_ZSET_BYTES)
     )
-      this.enlarge();
+      this.convertToLarge();
     if (this.large !== null) return this.large.insert(member, start, end, stored, isLast);
-    const at = isLast ? value.end : this.placeOf(member, start, end, score);
+    const at = isLast ? value.end : this.insertionOffsetOf(member, start, end, score);
     this.insertPacked(at - value.start, member, start, end, stored);
   }
 
   /** Fills an empty set with `count` members from a rank on. They must be distinct, and in the order of a sorted set. */
-  fill(source: Ranked, rank: number, count: number, longestBytes: number): void {
-    this.expect(count, longestBytes);
-    if (count > MOST_PACKED_MEMBERS) return this.fillLarge(source, rank, count);
+  fill(source: Ranked, rank: number, count: number, maxElementBytes: number): void {
+    this.expect(count, maxElementBytes);
+    if (count > MAX_PACKED_MEMBERS) return this.fillLarge(source, rank, count);
     for (let i = rank; i < rank + count; i++) {
       source.seek(i);
       this.insert(source.bytes, source.start, source.end, source.score, true);
@@ -149,7 +150,7 @@ export class SortedSet {
 
   /** Starts with the greatest member, as a snapshot does, because that order needs no search. */
   private fillLarge(source: Ranked, rank: number, count: number): void {
-    const large = this.enlarge();
+    const large = this.convertToLarge();
     large.expect(count);
     for (let i = rank + count - 1; i >= rank; i--) {
       source.seek(i);
@@ -161,7 +162,7 @@ export class SortedSet {
   /** Prepares an empty set for `count` calls of {@link load}. */
   expectLoad(count: number): void {
     this.expect(count, 0);
-    if (count > MOST_PACKED_MEMBERS) this.enlarge();
+    if (count > MAX_PACKED_MEMBERS) this.convertToLarge();
   }
 
   /** Adds a member of a snapshot. See {@link ScoredMembers.load}. */
@@ -183,7 +184,7 @@ export class SortedSet {
     if (large !== null) return large.rescore(found, stored);
     const scoreStart = elementEnd(value.bytes, found);
     const next = elementEnd(value.bytes, scoreStart);
-    const to = this.placeOf(member, start, end, score);
+    const to = this.insertionOffsetOf(member, start, end, score);
     if (to === found || to === next) {
       const at = value.splice(scoreStart - value.start, next - scoreStart, packedScoreBytes(stored), 0);
       writeScore(value.bytes, at, stored);
@@ -208,7 +209,7 @@ export class SortedSet {
       const from = this.rewind().positionOf(rank);
       value.splice(from - value.start, this.positionOf(rank + count) - from, 0, -count);
     } else if (count === large.size) value.reset(TypeCode.SortedSet, value.variant, 0, 0);
-    else if (leavesFew(large.size, count)) value.setLarge(large.without(rank, count));
+    else if (isCopyCheaper(large.size, count)) value.setLarge(large.without(rank, count));
     else large.remove(rank, count);
   }
 
@@ -252,7 +253,7 @@ export class SortedSet {
   }
 
   /** The position in the packed bytes at which a member belongs. */
-  private placeOf(member: Buffer, start: number, end: number, score: number): number {
+  private insertionOffsetOf(member: Buffer, start: number, end: number, score: number): number {
     return this.positionOf(this.searchPacked(searched.at(score, member, start, end)));
   }
 
@@ -262,7 +263,7 @@ export class SortedSet {
     writeScore(value.bytes, writeElement(value.bytes, at, member, start, end), score);
   }
 
-  private enlarge(): ScoredMembers {
+  private convertToLarge(): ScoredMembers {
     const large = new ScoredMembers(this.value.limits.hashSeed);
     this.rewind();
     for (let rank = 0; rank < this.size; rank++) {
@@ -273,7 +274,7 @@ export class SortedSet {
     return large;
   }
 
-  private showEntry({ dictionary: { entries } }: ScoredMembers, address: number): void {
+  private selectEntry({ dictionary: { entries } }: ScoredMembers, address: number): void {
     this.bytes = entries.bytesOf(address);
     this.start = entries.keyStart(address);
     this.end = this.start + entries.keyLength(address);

@@ -6,14 +6,14 @@ import type { CompactElements } from '../../rdb/compact-elements.js';
 import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
-import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
+import { isBorderLength, MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import { doubleIn } from '../../../base/resp/number-bytes.js';
 import { formatDouble, parseDouble } from '../../../base/resp/numbers.js';
 import { compact, distinct, fillPacked, limitForKernel, listElements } from '../loading.js';
 import { handleOf, inGroups, NO_STEPS, type LoadStep, type Steps, type ValueType } from '../value-type.js';
-import { IS_SKIP_LIST, MOST_PACKED_BYTES, MOST_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
+import { IS_SKIP_LIST, MAX_PACKED_ZSET_BYTES, MAX_PACKED_MEMBERS, SortedSet } from './sorted-set.js';
 
 /** In the oldest RDB form a score is text, and these lengths stand for NaN and the infinities. */
 const SCORES_BY_LENGTH: Partial<Record<number, number>> = { 253: NaN, 254: Infinity, 255: -Infinity };
@@ -43,7 +43,7 @@ export const SORTED_SET: ValueType<SortedSet> = {
     [ValueTypeCode.SortedSetListpack]: (value) => loadCompact(value, readListpack, 'Zset listpack'),
     [ValueTypeCode.SortedSetZiplist]: (value) => loadCompact(value, readZiplist, 'Zset ziplist'),
   },
-  wholeLoaders: { [ValueTypeCode.SortedSetListpack]: loadListpack },
+  fastLoaders: { [ValueTypeCode.SortedSetListpack]: loadListpack },
   commands(key, value) {
     const set = new SortedSet(value);
     let rank = set.size;
@@ -61,7 +61,7 @@ function textAt(set: SortedSet, rank: number): string {
 }
 
 function hasBorderElement(value: Value): boolean {
-  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  if (value.sizeBytes < MIN_BORDER_BYTES) return false;
   const set = new SortedSet(value);
   for (let rank = 0; rank < set.size; rank++) {
     set.seek(rank);
@@ -77,7 +77,7 @@ function rdbType(value: Value): ValueTypeCode {
 
 function encode(value: Value, output: RdbOutput): Steps {
   if (rdbType(value) === ValueTypeCode.SortedSet2) return encodePairs(new SortedSet(value), output);
-  if (value.large === null && value.length < SHORTEST_BORDER_BYTES) {
+  if (value.large === null && value.length < MIN_BORDER_BYTES) {
     const at = staged(value.bytes, value.start, value.length);
     output.encodedListpack(kernels.encodeScored(at, at + value.length));
     return NO_STEPS;
@@ -143,10 +143,10 @@ function loadListpack(value: Value, input: RdbInput): boolean {
   const { zsetMaxListpackEntries, zsetMaxListpackValue } = value.limits;
   const elements = listElements(input.blob());
   const count = elements >> 1;
-  if (elements <= 0 || elements % 2 !== 0 || count > Math.min(zsetMaxListpackEntries, MOST_PACKED_MEMBERS))
+  if (elements <= 0 || elements % 2 !== 0 || count > Math.min(zsetMaxListpackEntries, MAX_PACKED_MEMBERS))
     return false;
   const length = kernels.packScored(elements, limitForKernel(zsetMaxListpackValue));
-  return length <= MOST_PACKED_BYTES && fillPacked(value, length, count, input);
+  return length <= MAX_PACKED_ZSET_BYTES && fillPacked(value, length, count, input);
 }
 
 function add(set: SortedSet, member: ByteRange, score: number): boolean {

@@ -11,9 +11,9 @@ import { DECLINED } from '../../kernels/code/areas.js';
 import { kernels, staged } from '../../kernels/workspace.js';
 import type { Value } from '../../keyspace/value.js';
 import { StreamEntryFlag, ValueTypeCode } from '../../rdb/format.js';
-import { SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
+import { MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import type { RdbOutput } from '../../rdb/output.js';
-import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes } from '../../../base/resp/buffer-operations.js';
 import { elementEnd, elementStart } from '../packed-elements.js';
 import type { Steps } from '../value-type.js';
 import { exactCounter } from './counter.js';
@@ -62,7 +62,7 @@ export function* encode(value: Value, output: RdbOutput): Steps {
 /** Returns false if the kernel declines the node. */
 function encodeUsualNode({ bytes, node, baseId, nodeEntries }: EntryCursor, output: RdbOutput): boolean {
   const length = wordIn(bytes, node + Node.SizeBytes) - Node.HeaderBytes - NODE_TRAILER_BYTES;
-  if (length >= SHORTEST_BORDER_BYTES || !hasNarrowSequence(baseId)) return false;
+  if (length >= MIN_BORDER_BYTES || !hasNarrowSequence(baseId)) return false;
   const at = staged(bytes, node + Node.HeaderBytes, length);
   const sizeBytes = kernels.encodeNode(
     at,

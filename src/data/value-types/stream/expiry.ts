@@ -14,13 +14,13 @@ const ROUND_INTERVAL_MS = 1000;
  * Runs a slice of active expiry. A step is one stream, producer or message id.
  * @returns the number of steps; less than `maxSteps` if no stream is due
  */
-export function expireDueProducers(database: Database, mostSteps: number): number {
+export function expireDueProducers(database: Database, maxSteps: number): number {
   const { table, keyspace } = database;
   if (table.countExtended(TypeCode.Stream) === 0) return 0;
   const streams = table.extendedKeys(TypeCode.Stream);
   const entry = new Entry(database);
   const stream = new Stream(entry);
-  let left = mostSteps;
+  let left = maxSteps;
   for (
     let address = streams.due(keyspace.nowMs);
     address !== 0 && left > 0;
@@ -35,5 +35,5 @@ export function expireDueProducers(database: Database, mostSteps: number): numbe
     if (left-- > 0) entry.scheduleExpiry(keyspace.nowMs + ROUND_INTERVAL_MS);
     stream.updateVariant();
   }
-  return mostSteps - left;
+  return maxSteps - left;
 }

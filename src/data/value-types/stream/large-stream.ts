@@ -1,13 +1,13 @@
 /** The large form of a stream: one with several chunks of entries, with groups or with idempotent producers. */
 import { LargeValue } from '../../keyspace/store/large-value.js';
 import type { DetachedValue } from '../../keyspace/value.js';
-import { ByName } from './by-name.js';
+import { NamedItems } from './named-items.js';
 import type { Group } from './groups/group.js';
 import type { Producers } from './producers.js';
 import { StreamId } from './stream-id.js';
 
 /** The size of the objects of a stream and of a chunk on V8's heap. */
-const OWN_BYTES = 384;
+const HEAP_OVERHEAD_BYTES = 384;
 const CHUNK_OBJECT_BYTES = 160;
 
 /** The sums over the parts of a stream. Each part adds its changes. */
@@ -24,7 +24,7 @@ export class LargeStream extends LargeValue implements Totals {
   entriesAdded = 0;
   readonly lastId = new StreamId();
   readonly maxDeletedId = new StreamId();
-  readonly groups = new ByName<Group>();
+  readonly groups = new NamedItems<Group>();
   producers: Producers | null = null;
 
   /** @param chunks at least one. Only the chunk of an empty stream has no entries. */
@@ -41,7 +41,7 @@ export class LargeStream extends LargeValue implements Totals {
   }
 
   get sizeBytes(): number {
-    return OWN_BYTES + this.chunks.length * CHUNK_OBJECT_BYTES + this.partBytes;
+    return HEAP_OVERHEAD_BYTES + this.chunks.length * CHUNK_OBJECT_BYTES + this.partBytes;
   }
 
   setCounters(lastId: StreamId, maxDeletedId: StreamId, entriesAdded: number): void {

@@ -7,11 +7,11 @@ import { corrupt } from '../../rdb/errors.js';
 import { StreamEntryFlag } from '../../rdb/format.js';
 import { packedIntegerSize } from '../../rdb/listpack-size.js';
 import { listElements } from '../loading.js';
-import { builder, mostBytesOf } from '../packed-builder.js';
+import { builder, maxPackedBytesOf } from '../packed-builder.js';
 import {
   endEntry,
   hasNarrowSequence,
-  LONGEST_DISTANCE_MS,
+  MAX_DISTANCE_MS,
   Node,
   NODE_TRAILER_BYTES,
   setNodeSize,
@@ -45,8 +45,8 @@ function loadUsualNode(stream: Stream, baseId: StreamId, blob: Blob): boolean {
   const count = hasNarrowSequence(baseId) ? listElements(blob) : DECLINED;
   if (count === DECLINED) return false;
   const { msHigh, msLow, sequenceLow } = baseId;
-  const longestDistanceMs = Math.min(LONGEST_DISTANCE_MS - 1, ~msLow >>> 0);
-  const length = kernels.packNode(count, Node.HeaderBytes, sequenceLow, longestDistanceMs);
+  const maxDistanceMs = Math.min(MAX_DISTANCE_MS - 1, ~msLow >>> 0);
+  const length = kernels.packNode(count, Node.HeaderBytes, sequenceLow, maxDistanceMs);
   if (length === DECLINED) return false;
   id.setWords(msHigh, (msLow + wordOf(Word.GreatestId)) | 0, 0, wordOf(Word.GreatestId, 1));
   lastId.setWords(msHigh, (msLow + wordOf(Word.LastLiveId)) | 0, 0, wordOf(Word.LastLiveId, 1));
@@ -85,7 +85,7 @@ function loadAnyNode(stream: Stream, baseId: StreamId, elements: CompactElements
   const nodeFields = countAt(elements, 2);
   let at = 3 + nodeFields;
   if (countAt(elements, at++) !== 0 || live + deleted === 0) corrupt(BROKEN_NODE);
-  builder.reserve(Node.HeaderBytes + mostBytesOf(elements));
+  builder.reserve(Node.HeaderBytes + maxPackedBytesOf(elements));
   const { bytes } = builder;
   builder.length = Node.HeaderBytes;
   for (let i = 0; i < nodeFields; i++) builder.add(elements, 3 + i);

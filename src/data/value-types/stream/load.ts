@@ -7,12 +7,12 @@ import { corrupt } from '../../rdb/errors.js';
 import { ValueTypeCode } from '../../rdb/format.js';
 import type { RdbInput } from '../../rdb/input.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { scratchBytesOf } from '../../../base/resp/byte-ranges.js';
+import { scratchBytesOf } from '../../../base/resp/buffer-operations.js';
 import type { LoadStep } from '../value-type.js';
 import type { Consumer, Group } from './groups/group.js';
 import { entriesAddedUpTo } from './groups/reading-position.js';
 import { loadNode } from './load-node.js';
-import { LONGEST_DURATION_SECONDS, MOST_IDS_PER_PRODUCER } from './producers.js';
+import { MAX_DURATION_SECONDS, MAX_IDS_PER_PRODUCER } from './producers.js';
 import { ID_BYTES, MIN_ID, StreamId, UINT64_MAX } from './stream-id.js';
 import { Stream } from './stream.js';
 
@@ -129,9 +129,9 @@ function readConsumer(group: Group, input: RdbInput, type: ValueTypeCode): Consu
 function* producerPieces(stream: Stream): Pieces {
   const { streamIdmpDurationSeconds, streamIdmpMaxSize } = stream.value.limits;
   const [durationSeconds, maxSize] = yield* read((input) => [input.lengthOf(), input.lengthOf()]);
-  if (durationSeconds < 1 || durationSeconds > LONGEST_DURATION_SECONDS)
+  if (durationSeconds < 1 || durationSeconds > MAX_DURATION_SECONDS)
     corrupt('Stream IDMP duration out of range');
-  if (maxSize < 1 || maxSize > MOST_IDS_PER_PRODUCER) corrupt('Stream IDMP size out of range');
+  if (maxSize < 1 || maxSize > MAX_IDS_PER_PRODUCER) corrupt('Stream IDMP size out of range');
   if (durationSeconds !== streamIdmpDurationSeconds || maxSize !== streamIdmpMaxSize)
     stream.openProducers().configure(durationSeconds, maxSize);
   for (let left = yield* readCount(); left > 0; left--) {

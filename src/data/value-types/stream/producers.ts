@@ -5,15 +5,15 @@
 import type { EncodingLimits } from '../../keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode } from '../../keyspace/value.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import { ByteDictionary, NO_ENTRY } from '../dictionary/byte-dictionary.js';
 import { elementEnd, elementStart, packedElementBytes, writeElement } from '../packed-elements.js';
-import { ByName, NAMED_ITEM_BYTES } from './by-name.js';
+import { NamedItems, NAMED_ITEM_BYTES } from './named-items.js';
 import type { Totals } from './large-stream.js';
 import { ID_BYTES, StreamId } from './stream-id.js';
 
-export const LONGEST_DURATION_SECONDS = 86_400;
-export const MOST_IDS_PER_PRODUCER = 10_000;
+export const MAX_DURATION_SECONDS = 86_400;
+export const MAX_IDS_PER_PRODUCER = 10_000;
 const NUMBER_BYTES = 8;
 /** The size of a queue's objects on V8's heap. */
 const QUEUE_OBJECT_BYTES = 160;
@@ -32,13 +32,13 @@ const listed = new ByteRange();
 const found = new StreamId();
 
 export class Producers {
-  readonly byName = new ByName<Producer>();
+  readonly byName = new NamedItems<Producer>();
   idCount = 0;
   /** The counters of XINFO STREAM. */
   idsAdded = 0;
   duplicates = 0;
   /** The stream's own limits. While this is null, the stream follows the directives. */
-  private own: { readonly durationSeconds: number; readonly maxSize: number } | null = null;
+  private limitOverrides: { readonly durationSeconds: number; readonly maxSize: number } | null = null;
   /** The ids of entries by the number of the producer and the message id. */
   private index: ByteDictionary | null = null;
   private lastNumber = 0;
@@ -51,23 +51,23 @@ export class Producers {
   ) {}
 
   get durationSeconds(): number {
-    return this.own?.durationSeconds ?? this.limits.streamIdmpDurationSeconds;
+    return this.limitOverrides?.durationSeconds ?? this.limits.streamIdmpDurationSeconds;
   }
 
   get maxSize(): number {
-    return this.own?.maxSize ?? this.limits.streamIdmpMaxSize;
+    return this.limitOverrides?.maxSize ?? this.limits.streamIdmpMaxSize;
   }
 
   /** Whether a snapshot without producers would lose more than the counters. */
   get isInUse(): boolean {
-    return this.idCount > 0 || this.own !== null;
+    return this.idCount > 0 || this.limitOverrides !== null;
   }
 
   /** Forgets all message ids, and sets the limits. */
   configure(durationSeconds: number, maxSize: number): void {
     const { streamIdmpDurationSeconds, streamIdmpMaxSize } = this.limits;
     const isDefault = durationSeconds === streamIdmpDurationSeconds && maxSize === streamIdmpMaxSize;
-    this.own = isDefault ? null : { durationSeconds, maxSize };
+    this.limitOverrides = isDefault ? null : { durationSeconds, maxSize };
     this.clear();
   }
 
@@ -91,7 +91,7 @@ export class Producers {
     const oldBytes = this.bytesWith(producer);
     const index = (this.index ??= new ByteDictionary(this.limits.hashSeed));
     const key = keyOf(producer, message.bytes, message.start, message.end);
-    const address = index.place(key.bytes, 0, key.end, ID_BYTES);
+    const address = index.findOrAdd(key.bytes, 0, key.end, ID_BYTES);
     key.clear();
     if (!index.isNew) {
       this.totals.partBytes += this.bytesWith(producer) - oldBytes;
@@ -145,7 +145,7 @@ export class Producers {
   /** Frozen producers have no index. */
   clone(totals: Totals, isFrozen: boolean): Producers {
     const clone = new Producers(totals, this.limits);
-    clone.own = this.own;
+    clone.limitOverrides = this.limitOverrides;
     clone.idsAdded = this.idsAdded;
     clone.duplicates = this.duplicates;
     for (const producer of this.byName.values()) {

@@ -3,8 +3,8 @@
  * object that is reused, so it needs neither strings nor bigints. As bytes it has 16, the most significant first.
  */
 import type { ByteRange } from '../../../base/resp/byte-range.js';
-import { allocateBytes, viewOf, writeLatin1 } from '../../../base/resp/byte-ranges.js';
-import { integerLength, LONGEST_INTEGER, writeInteger } from '../../../base/resp/number-bytes.js';
+import { allocateBytes, viewOf, writeLatin1 } from '../../../base/resp/buffer-operations.js';
+import { integerLength, MAX_INTEGER_LENGTH, writeInteger } from '../../../base/resp/number-bytes.js';
 import { SAFE_DIGITS } from '../../../base/resp/numbers.js';
 
 /** An unsigned 64-bit integer: a number while it is a safe integer. */
@@ -16,11 +16,11 @@ export const WORD = 0x1_0000_0000;
 /** The bits of the high word of a safe integer. */
 const SAFE_HIGH_BITS = 21;
 /** The maximum length of a text that Redis parses as a stream id. */
-const LONGEST_ID = 127;
+const MAX_ID_LENGTH = 127;
 const DASH = 45;
 const ZERO = 48;
 
-const text = allocateBytes(2 * LONGEST_INTEGER + 1);
+const text = allocateBytes(2 * MAX_INTEGER_LENGTH + 1);
 /** The time with which `text` begins, and the position after its dash. Neighbouring ids often have the same time. */
 const formatted = { msHigh: 0, msLow: 0, sequenceStart: 0 };
 
@@ -108,7 +108,7 @@ export class StreamId {
    * @param isUpperBound `ms` alone stands for the last id of that millisecond
    */
   parse(bytes: Buffer, start: number, end: number, isUpperBound = false): boolean {
-    if (end - start > LONGEST_ID) return false;
+    if (end - start > MAX_ID_LENGTH) return false;
     let dash = start;
     while (dash < end && bytes[dash] !== DASH) dash++;
     const ms = unsignedIn(bytes, start, dash);

@@ -7,10 +7,10 @@
 import { DetachedValue, HAS_EXTENSION, TypeCode, type Value } from '../../keyspace/value.js';
 import type { Extension } from '../../rdb/dialect.js';
 import { LISTPACK_OVERHEAD_BYTES, packedIntegerSize, packedSizeOfBytes } from '../../rdb/listpack-size.js';
-import { copyBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import { packedElementBytes, writeElement } from '../packed-elements.js';
-import { ByName } from './by-name.js';
+import { NamedItems } from './named-items.js';
 import { EntryCursor } from './entries/cursor.js';
 import {
   addToWord,
@@ -29,11 +29,11 @@ import { Producers } from './producers.js';
 import { MIN_ID, StreamId } from './stream-id.js';
 
 /** Redis allows no listpack above 1 GiB. */
-export const LARGEST_NODE_BYTES = 1 << 30;
+export const MAX_NODE_BYTES = 1 << 30;
 /** A chunk of this size gets no more nodes. A deletion moves the bytes after it in its chunk. */
 const FULL_CHUNK_BYTES = 12 * 1024;
 
-const NO_GROUPS = new ByName<Group>();
+const NO_GROUPS = new NamedItems<Group>();
 const newEntry = new NewEntry();
 
 export class Stream {
@@ -83,7 +83,7 @@ export class Stream {
       : large.entriesAdded;
   }
 
-  get groups(): ByName<Group> {
+  get groups(): NamedItems<Group> {
     return this.large?.groups ?? NO_GROUPS;
   }
 
@@ -262,7 +262,7 @@ export class Stream {
     if (streamNodeMaxEntries !== 0 && entries + deleted >= streamNodeMaxEntries) return false;
     const listpackBytes =
       wordIn(bytes, node + Node.ListpackBytes) + packedIntegerSize(entries) + packedIntegerSize(deleted);
-    if (Math.max(listpackBytes, end - node) + argumentBytes >= LARGEST_NODE_BYTES) return false;
+    if (Math.max(listpackBytes, end - node) + argumentBytes >= MAX_NODE_BYTES) return false;
     return streamNodeMaxBytes === 0 || listpackBytes + argumentBytes < streamNodeMaxBytes;
   }
 

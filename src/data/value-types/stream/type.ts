@@ -1,7 +1,7 @@
 /** The type descriptor of streams. */
 import { TypeCode, type Value } from '../../keyspace/value.js';
 import { ValueTypeCode } from '../../rdb/format.js';
-import { isBorderLength, SHORTEST_BORDER_BYTES } from '../../rdb/listpack-size.js';
+import { isBorderLength, MIN_BORDER_BYTES } from '../../rdb/listpack-size.js';
 import { inGroups, type ValueType } from '../value-type.js';
 import { exactCounter } from './counter.js';
 import { encode, rdbType } from './encode.js';
@@ -42,13 +42,13 @@ export const STREAM: ValueType<Stream> = {
   rdbType,
   encode,
   loaders: Object.fromEntries(RDB_TYPES.map((type) => [type, (value: Value) => load(value, type)])),
-  wholeLoaders: {},
+  fastLoaders: {},
   commands,
   pieces,
 };
 
 function hasBorderElement(value: Value): boolean {
-  if (value.sizeBytes < SHORTEST_BORDER_BYTES) return false;
+  if (value.sizeBytes < MIN_BORDER_BYTES) return false;
   const { cursor } = new Stream(value);
   for (let has = cursor.first(); has; has = cursor.next()) {
     for (let i = 0; i < cursor.fieldCount; i++) {

@@ -1,11 +1,16 @@
 /** The string type, which bitmaps and HyperLogLogs use too. The value's bytes are the string; an integer is its digits. */
-import { LONGEST_INLINE_BYTES } from '../../keyspace/store/records.js';
+import { MAX_INLINE_BYTES } from '../../keyspace/store/records.js';
 import type { Value } from '../../keyspace/value.js';
-import { copyBytes, writeLatin1 } from '../../../base/resp/byte-ranges.js';
-import { integerIn, integerLength, LONGEST_INTEGER, writeInteger } from '../../../base/resp/number-bytes.js';
+import { copyBytes, writeLatin1 } from '../../../base/resp/buffer-operations.js';
+import {
+  integerIn,
+  integerLength,
+  MAX_INTEGER_LENGTH,
+  writeInteger,
+} from '../../../base/resp/number-bytes.js';
 import { parseInt64 } from '../../../base/resp/numbers.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 
 /** The variants decide only the reply of OBJECT ENCODING. */
 export const enum StringVariant {
@@ -27,12 +32,12 @@ export function safeIntegerOf({ bytes, start, length }: Value): number {
 
 /** Null unless the string is the canonical form of a 64-bit integer. */
 export function int64Of(value: Value): bigint | null {
-  return value.length > LONGEST_INTEGER ? null : parseInt64(textOf(value));
+  return value.length > MAX_INTEGER_LENGTH ? null : parseInt64(textOf(value));
 }
 
 export function writeString(reply: ReplySink, value: Value): void {
   const { bytes, start, length } = value;
-  const shared = length > LONGEST_INLINE_BYTES && length >= reply.minSharedBytes ? value.share() : null;
+  const shared = length > MAX_INLINE_BYTES && length >= reply.minSharedBytes ? value.share() : null;
   if (shared === null) reply.bulkBuffer(bytes, start, start + length);
   else reply.bulkShared(shared, start, start + length);
 }

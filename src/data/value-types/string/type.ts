@@ -9,9 +9,9 @@ import { int64Of, StringVariant, textOf } from './string.js';
 
 /** Redis's OBJ_ENCODING_EMBSTR_SIZE_LIMIT. */
 const EMBEDDED_LENGTH = 44;
-const LONGEST_AT_ONCE_BYTES = 64 * 1024;
+const MAX_SINGLE_STEP_BYTES = 64 * 1024;
 /** A longer string goes to the AOF in pieces: it may be too long for an argument, and each copy of it takes memory. */
-const LARGEST_PIECE_BYTES = 16 * 1024 * 1024;
+const MAX_LOGGED_PIECE_BYTES = 16 * 1024 * 1024;
 /** While a long string arrives, its memory grows by this factor, rather than immediately to the length that a header announces. */
 const GROWTH = 4;
 
@@ -33,13 +33,13 @@ export const STRING: ValueType<Value> = {
   rdbType: () => ValueTypeCode.String,
   encode,
   loaders: { [ValueTypeCode.String]: load },
-  wholeLoaders: { [ValueTypeCode.String]: loadWhole },
+  fastLoaders: { [ValueTypeCode.String]: loadFast },
   commands: stringCommands,
   pieces: (key, value) => stringCommands(key, value, MAX_PIECE_BYTES),
 };
 
 function encode(value: Value, output: RdbOutput): Steps {
-  if (value.length > LONGEST_AT_ONCE_BYTES) return encodePieces(value, output);
+  if (value.length > MAX_SINGLE_STEP_BYTES) return encodePieces(value, output);
   output.range(value.bytes, value.start, value.end);
   return NO_STEPS;
 }
@@ -52,7 +52,7 @@ function* encodePieces({ bytes, start, end, length }: Value, output: RdbOutput):
   }
 }
 
-function loadWhole(value: Value, input: RdbInput): boolean {
+function loadFast(value: Value, input: RdbInput): boolean {
   if (input.longValueLength() !== null) return false;
   const { bytes, start, end } = input.range(loaded, true);
   value.fill(bytes, start, end - start, 0, input.lendsBytes);
@@ -66,12 +66,12 @@ function load(value: Value): LoadStep {
   return (input) => {
     if (lengthBytes === null) {
       const { mark } = input;
-      if (loadWhole(value, input)) return true;
+      if (loadFast(value, input)) return true;
       input.rewind(mark);
       lengthBytes = input.longValueLength() as number;
       return false;
     }
-    const piece = input.someOf(lengthBytes - filledBytes);
+    const piece = input.readUpTo(lengthBytes - filledBytes);
     const neededBytes = filledBytes + piece.length;
     if (neededBytes > value.length) value.resize(Math.min(lengthBytes, neededBytes * GROWTH), filledBytes);
     piece.copy(value.bytes, value.start + filledBytes);
@@ -84,7 +84,7 @@ function load(value: Value): LoadStep {
 export function* stringCommands(
   key: string,
   value: Value,
-  pieceBytes = LARGEST_PIECE_BYTES,
+  pieceBytes = MAX_LOGGED_PIECE_BYTES,
 ): Iterable<string[]> {
   const { bytes, start, length } = value;
   if (length <= pieceBytes) return yield ['SET', key, textOf(value)];

@@ -1,5 +1,5 @@
 /** XXH3 with 64 bits and seed 0, as the specification of xxHash 0.8 defines it. DIGEST replies with it. */
-import { viewOf, withView } from '../../../base/resp/byte-ranges.js';
+import { viewOf, withView } from '../../../base/resp/buffer-operations.js';
 
 const SECRET = viewOf(
   withView(

@@ -11,7 +11,7 @@ import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { asType } from '../lookups.js';
-import { mayGrow } from '../memory-room.js';
+import { mayGrow } from '../memory-check.js';
 import { bitOffsetAt, byteOf, readBits, SETBIT, writeBits } from './offsets.js';
 
 const declare = commandsWith({
@@ -44,8 +44,8 @@ export const bitFieldCommands = [
 type Overflow = 'wrap' | 'sat' | 'fail';
 
 /** Wider fields, and operands beyond {@link MAX_NARROW_OPERAND}, are computed with bigints. */
-const MOST_NARROW_BITS = 32;
-const GREATEST_NARROW_OPERAND = 2 ** 52;
+const MAX_NARROW_BITS = 32;
+const MAX_NARROW_OPERAND = 2 ** 52;
 
 /** The operation that is being executed. */
 const operation = { isSigned: false, bits: 0, offset: 0, isSet: false, overflow: 'wrap' as Overflow };
@@ -118,7 +118,7 @@ function bitfield(client: Client, request: Request, isReadOnly: boolean): void {
   for (let i = 2, count = 0; i < request.count; i += count) {
     count = parse(client, request, i);
     if (count === 2) continue;
-    const isNarrow = operation.bits <= MOST_NARROW_BITS;
+    const isNarrow = operation.bits <= MAX_NARROW_BITS;
     if (count === 3) {
       if (isNarrow) reply.integer(readNarrow(entry));
       else reply.bigInteger(readWide(entry));
@@ -126,7 +126,7 @@ function bitfield(client: Client, request: Request, isReadOnly: boolean): void {
     }
     const operand = request.safeInteger(i + 3);
     const isChanged =
-      isNarrow && Math.abs(operand) <= GREATEST_NARROW_OPERAND
+      isNarrow && Math.abs(operand) <= MAX_NARROW_OPERAND
         ? changeNarrow(reply, entry, operand)
         : changeWide(reply, entry, request.int64(i + 3) as bigint);
     if (isChanged || grows) changes++;

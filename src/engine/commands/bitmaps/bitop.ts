@@ -3,7 +3,7 @@ import { STAGE } from '../../../data/kernels/code/areas.js';
 import { kernels, workspace } from '../../../data/kernels/workspace.js';
 import { DELETED, keyEvent } from '../../../data/keyspace/key-events.js';
 import { DetachedValue, TypeCode } from '../../../data/keyspace/value.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
@@ -12,7 +12,7 @@ import { STRING } from '../../../data/value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readAs } from '../lookups.js';
-import { mayTake } from '../memory-room.js';
+import { mayAllocate } from '../memory-check.js';
 import { PIECE_BYTES } from './offsets.js';
 
 const SET = keyEvent('String', 'set');
@@ -82,7 +82,7 @@ function bitop(client: Client, request: Request): void {
     length = Math.max(length, source.length);
   }
   // The newer operations also propagate their result.
-  if (!mayTake(client, length * (isClassic ? 1 : COPIES_OF_NEWER_OPERATIONS))) return;
+  if (!mayAllocate(client, length * (isClassic ? 1 : COPIES_OF_NEWER_OPERATIONS))) return;
   const result = new DetachedValue(TypeCode.String, database.keyspace.limits);
   // A running snapshot uses the staging area to save the old value, so the key is prepared first.
   const target = database.at(request, 2).forWrite();

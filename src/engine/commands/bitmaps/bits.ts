@@ -2,7 +2,7 @@
 import { kernels, staged } from '../../../data/kernels/workspace.js';
 import { countBits } from '../../../data/keyspace/count-bits.js';
 import type { Value } from '../../../data/keyspace/value.js';
-import { allocateBytes, equalBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, equalBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
@@ -12,7 +12,7 @@ import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { asType, readAs } from '../lookups.js';
-import { mayGrow } from '../memory-room.js';
+import { mayGrow } from '../memory-check.js';
 import { bitOffsetAt, byteOf, PIECE_BYTES, readBits, SETBIT, writeBits } from './offsets.js';
 
 const READS = { group: 'bitmap', keys: [keyAt(1, 'RO', 'access')] };

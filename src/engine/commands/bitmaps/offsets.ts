@@ -4,7 +4,7 @@ import type { Value } from '../../../data/keyspace/value.js';
 import { integerIn } from '../../../base/resp/number-bytes.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { longestValueBytes } from '../value-length.js';
+import { maxValueBytes } from '../value-length.js';
 
 /** Kernels get long strings in pieces that stay in the processor's first cache. */
 export const PIECE_BYTES = 8 * 1024;
@@ -20,7 +20,7 @@ export function bitOffsetAt(client: Client, request: Request, index: number, fie
     fieldBits !== 0 && request.startsWith(index, '#')
       ? integerIn(request.buffer, request.startOf(index) + 1, request.endOf(index)) * fieldBits
       : request.safeInteger(index);
-  if (offset >= 0 && offset < longestValueBytes(client) * 8) return offset;
+  if (offset >= 0 && offset < maxValueBytes(client) * 8) return offset;
   client.reply.error('ERR bit offset is not an integer or out of range');
   return NaN;
 }
@@ -33,10 +33,10 @@ export function byteOf(offset: number): number {
 export function readBits({ bytes, start, length }: Value, offset: number, count: number): number {
   let result = 0;
   for (let i = byteOf(offset), skipped = offset & 7, left = count; left > 0; i++, skipped = 0) {
-    const taken = Math.min(8 - skipped, left);
+    const takenBits = Math.min(8 - skipped, left);
     const byte = i < length ? bytes[start + i] : 0;
-    result = (result << taken) | ((byte >> (8 - skipped - taken)) & ((1 << taken) - 1));
-    left -= taken;
+    result = (result << takenBits) | ((byte >> (8 - skipped - takenBits)) & ((1 << takenBits) - 1));
+    left -= takenBits;
   }
   return result >>> 0;
 }
@@ -44,10 +44,10 @@ export function readBits({ bytes, start, length }: Value, offset: number, count:
 /** Writes the lowest bits of a number, up to 32. The string must be long enough. */
 export function writeBits({ bytes, start }: Value, offset: number, count: number, bits: number): void {
   for (let at = start + byteOf(offset), skipped = offset & 7, left = count; left > 0; at++, skipped = 0) {
-    const taken = Math.min(8 - skipped, left);
-    const shift = 8 - skipped - taken;
-    const mask = ((1 << taken) - 1) << shift;
-    left -= taken;
+    const takenBits = Math.min(8 - skipped, left);
+    const shift = 8 - skipped - takenBits;
+    const mask = ((1 << takenBits) - 1) << shift;
+    left -= takenBits;
     bytes[at] = (bytes[at] & ~mask) | (((bits >>> left) << shift) & mask);
   }
 }

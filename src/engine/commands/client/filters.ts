@@ -94,23 +94,23 @@ export function isFilterName(word: string): boolean {
  * Reads filters, each a name and its value. A client must pass all of them. Returns an error text if one is invalid.
  * @param skipsSender the default of SKIPME
  */
-export function readFilters(sender: Client, words: readonly string[], skipsSender: boolean): Filter | string {
+export function readFilters(sender: Client, args: readonly string[], skipsSender: boolean): Filter | string {
   const filters: Filter[] = [];
   let isSenderSkipped = skipsSender;
-  for (let at = 0; at < words.length;) {
-    const name = toLowerAscii(words[at]);
+  for (let at = 0; at < args.length;) {
+    const name = toLowerAscii(args[at]);
     const from = at + 1;
     at += 2;
-    if (at > words.length) return SYNTAX_ERROR;
-    const value = words[from];
+    if (at > args.length) return SYNTAX_ERROR;
+    const value = args[from];
     if (name === 'skipme') {
       if (!isWord(value, 'yes') && !isWord(value, 'no')) return SYNTAX_ERROR;
       isSenderSkipped = isWord(value, 'yes');
       continue;
     }
-    while (isIdFilter(name) && at < words.length && !Number.isNaN(parseInteger(words[at]))) at++;
+    while (isIdFilter(name) && at < args.length && !Number.isNaN(parseInteger(args[at]))) at++;
     const filter = isIdFilter(name)
-      ? idFilter(words.slice(from, at))
+      ? idFilter(args.slice(from, at))
       : READERS.get(name)?.(value, sender, name);
     if (typeof filter !== 'function') return filter ?? SYNTAX_ERROR;
     filters.push(name.startsWith(NEGATION) ? (client) => !filter(client) : filter);
@@ -118,7 +118,7 @@ export function readFilters(sender: Client, words: readonly string[], skipsSende
   return (client) => !(isSenderSkipped && client === sender) && filters.every((filter) => filter(client));
 }
 
-function idFilter(words: readonly string[]): Filter | string {
-  const ids = new Set(words.map(parseInteger));
+function idFilter(args: readonly string[]): Filter | string {
+  const ids = new Set(args.map(parseInteger));
   return [...ids].every((id) => id > 0) ? ({ id }) => ids.has(id) : 'ERR client-id should be greater than 0';
 }

@@ -28,7 +28,7 @@ function selectedClients(client: Client, args: string[]): Client[] | string {
       const id = parseInteger(text);
       if (Number.isNaN(id)) return 'ERR Invalid client ID';
       const other = clients.find(id);
-      if (other !== undefined && sees(client, other, true)) selected.push(other);
+      if (other !== undefined && isVisibleTo(client, other, true)) selected.push(other);
     }
     return selected;
   }
@@ -38,15 +38,15 @@ function selectedClients(client: Client, args: string[]): Client[] | string {
 
 function visibleClients(viewer: Client, args: readonly string[]): Client[] {
   const isNamed = args.some((word) => /^(?:type|id|addr)$/i.test(word));
-  return [...viewer.server.clients.all()].filter((other) => sees(viewer, other, isNamed));
+  return [...viewer.server.clients.all()].filter((other) => isVisibleTo(viewer, other, isNamed));
 }
 
 /**
  * A group's internal connections are hidden. An operator sees only those of replication, and only when a filter names their type, id or
  * address.
  */
-function sees(viewer: Client, other: Client, isNamed: boolean): boolean {
-  if (viewer.isHidden || !viewer.server.clients.ownTraffic.has(other)) return true;
+function isVisibleTo(viewer: Client, other: Client, isNamed: boolean): boolean {
+  if (viewer.isHidden || !viewer.server.clients.internalTraffic.has(other)) return true;
   return isNamed && (other.kind === 'replica' || other.kind === 'master');
 }
 
@@ -80,7 +80,7 @@ export function killClients(client: Client, request: Request): void {
 /** The old form of CLIENT KILL, which takes only an address. */
 function killByAddress(client: Client, address: string): void {
   for (const other of [...client.server.clients.all()]) {
-    if (addressOf(other.connection, 'remote') !== address || !sees(client, other, true)) continue;
+    if (addressOf(other.connection, 'remote') !== address || !isVisibleTo(client, other, true)) continue;
     kill(client, other, false);
     client.reply.ok();
     return;

@@ -9,7 +9,7 @@ import { addressOf } from '../../server/clients/clients.js';
 import { integerArgument, timeoutMsArgument } from '../arguments.js';
 import { nameProblem } from '../client-name.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { wrongSubcommandUse } from '../subcommand-use.js';
+import { subcommandError } from '../subcommand-error.js';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
@@ -94,7 +94,7 @@ export function pauseClients(client: Client, request: Request): void {
   const [, , timeout, mode] = args;
   const writesOnly = mode !== undefined && isWord(mode, 'write');
   if (args.length > 4) {
-    reply.error(wrongSubcommandUse('client', args[1]));
+    reply.error(subcommandError('client', args[1]));
     return;
   }
   if (mode !== undefined && !writesOnly && !isWord(mode, 'all')) {
@@ -103,21 +103,21 @@ export function pauseClients(client: Client, request: Request): void {
   }
   const timeoutMs = timeoutMsArgument(client, timeout);
   if (Number.isNaN(timeoutMs)) return;
-  const longestMs = longestPauseMs(client);
-  if (timeoutMs > longestMs) {
+  const maxMs = maxPauseMs(client);
+  if (timeoutMs > maxMs) {
     server.log.warning(
-      `CLIENT PAUSE from ${addressOf(client.connection, 'remote')} will end after ${longestMs} ms, because the durable group needs this server.`,
+      `CLIENT PAUSE from ${addressOf(client.connection, 'remote')} will end after ${maxMs} ms, because the durable group needs this server.`,
     );
   }
-  server.pause.begin('client', Math.min(timeoutMs, longestMs), writesOnly);
+  server.pause.begin('client', Math.min(timeoutMs, maxMs), writesOnly);
   reply.ok();
 }
 
 /** The maximum duration of CLIENT PAUSE. A self-managing group may be unable to do without a paused server, so the pause has to end. */
-function longestPauseMs({ server }: Client): number {
+function maxPauseMs({ server }: Client): number {
   const { values } = server.config;
-  const isServedNode = server.mode === 'cluster' && server.administration !== null;
-  const timeoutMs = values[isServedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
+  const isManagedNode = server.mode === 'cluster' && server.administration !== null;
+  const timeoutMs = values[isManagedNode ? 'cluster-node-timeout' : 'durable-election-timeout'];
   return values['min-replicas-to-acknowledge'] > 0 && timeoutMs > 0 ? 2 * timeoutMs : Infinity;
 }
 
@@ -132,7 +132,7 @@ export function unblockClient(client: Client, request: Request): void {
   const [, , idText, reason] = args;
   const withError = reason !== undefined && isWord(reason, 'error');
   if (args.length > 4) {
-    reply.error(wrongSubcommandUse('client', args[1]));
+    reply.error(subcommandError('client', args[1]));
     return;
   }
   if (reason !== undefined && !withError && !isWord(reason, 'timeout')) {

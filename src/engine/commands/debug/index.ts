@@ -16,7 +16,7 @@ import type { CommandHandler, CommandSpec } from '../../server/dispatch/command.
 import { integerArgument } from '../arguments.js';
 import { DATABASE_OUT_OF_RANGE, NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';
-import { wrongSubcommandUse } from '../subcommand-use.js';
+import { subcommandError } from '../subcommand-error.js';
 import { addressOfValue } from './address.js';
 import { digestOfDatabases, digestOfEntry } from './digest.js';
 import { EXAMPLE_TYPES, writeExample } from './protocol.js';
@@ -131,8 +131,8 @@ function logListpack({ reply, server, database }: Client, request: Request): voi
   if (!entry.exists) return reply.error(NO_SUCH_KEY);
   const type = typeOf(entry);
   if (!type.encoding(entry).startsWith('listpack')) return reply.error('ERR Not a listpack encoded object.');
-  for (const words of type.commands(entry.key, entry))
-    server.log.notice(words.map((word) => quoteBytes(word)).join(' '));
+  for (const args of type.commands(entry.key, entry))
+    server.log.notice(args.map((word) => quoteBytes(word)).join(' '));
   reply.simple('Listpack content written to the log');
 }
 
@@ -324,7 +324,7 @@ function debug(client: Client, request: Request): void {
   const subcommand = SUBCOMMANDS.get(name);
   const given = args.length - 2;
   if (subcommand === undefined || given < subcommand.from || given > subcommand.to) {
-    reply.error(wrongSubcommandUse('debug', args[1]));
+    reply.error(subcommandError('debug', args[1]));
   } else {
     subcommand.handler(client, request);
   }

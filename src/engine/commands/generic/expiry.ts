@@ -23,7 +23,7 @@ const enum Condition {
 
 const GENERIC = { group: 'generic', complexity: 'O(1)' };
 const sets = commandsWith({ ...GENERIC, flags: ['write', 'fast'], keys: [keyAt(1, 'RW', 'update')] });
-const tells = commandsWith({ ...GENERIC, flags: ['readonly', 'fast'], keys: [keyAt(1, 'RO', 'access')] });
+const reports = commandsWith({ ...GENERIC, flags: ['readonly', 'fast'], keys: [keyAt(1, 'RO', 'access')] });
 const RELATIVE = { changes: ['2.8.0 -2 for a key that does not exist'], tips: ['nondeterministic_output'] };
 
 export const expiryCommands = [
@@ -31,10 +31,10 @@ export const expiryCommands = [
   expires('pexpire key@0 milliseconds:integer', '2.6.0', 'after milliseconds', MS_FROM_NOW),
   expires('expireat key@0 unix-time-seconds:unix-time', '1.2.0', 'at a Unix time in seconds', UNIX_SECONDS),
   expires('pexpireat key@0 unix-time-milliseconds:unix-time', '2.6.0', 'at a Unix time in ms', UNIX_MS),
-  tells('ttl key@0', 2, '1.0.0', 'Tells the time to live in seconds.', show(SECONDS_FROM_NOW), RELATIVE),
-  tells('pttl key@0', 2, '2.6.0', 'Tells the time to live in milliseconds.', show(MS_FROM_NOW), RELATIVE),
-  tells('expiretime key@0', 2, '7.0.0', 'Tells the expire time as Unix seconds.', show(UNIX_SECONDS)),
-  tells('pexpiretime key@0', 2, '7.0.0', 'Tells the expire time as Unix milliseconds.', show(UNIX_MS)),
+  reports('ttl key@0', 2, '1.0.0', 'Tells the time to live in seconds.', show(SECONDS_FROM_NOW), RELATIVE),
+  reports('pttl key@0', 2, '2.6.0', 'Tells the time to live in milliseconds.', show(MS_FROM_NOW), RELATIVE),
+  reports('expiretime key@0', 2, '7.0.0', 'Tells the expire time as Unix seconds.', show(UNIX_SECONDS)),
+  reports('pexpiretime key@0', 2, '7.0.0', 'Tells the expire time as Unix milliseconds.', show(UNIX_MS)),
   sets('persist key@0', 2, '2.2.0', 'Removes the expiry time of a key.', persist),
 ];
 

@@ -8,7 +8,7 @@ import { prefetchAhead } from '../../server/dispatch/prefetch.js';
 import { typeOf } from '../../../data/value-types/index.js';
 import { commandsWith } from '../declaration.js';
 import { NO_SUCH_KEY, SAME_OBJECT, SYNTAX_ERROR } from '../error-texts.js';
-import { mayTake } from '../memory-room.js';
+import { mayAllocate } from '../memory-check.js';
 import { databaseAt } from './databases.js';
 
 /** Redis frees values with a greater effort in the background. */
@@ -169,8 +169,8 @@ function copy(client: Client, request: Request): void {
   const source = database.at(request, 1).forRead();
   const target = other.at(request, 2).forWrite();
   if (!source.exists || (target.exists && !replaces)) return reply.integer(0);
-  if (!mayTake(client, source.sizeBytes)) return;
-  const value = source.copyToTake();
+  if (!mayAllocate(client, source.sizeBytes)) return;
+  const value = source.copyForMove();
   if (target.exists) target.remove();
   target.replace(value, source.expiresAtMs);
   target.changed(COPY_TO);

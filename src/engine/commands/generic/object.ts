@@ -16,7 +16,7 @@ const SWITCHING_NOTE =
   'Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
 const GENERIC = { group: 'generic', complexity: 'O(1)' };
-const tells = commandsWith({
+const reports = commandsWith({
   ...GENERIC,
   flags: ['readonly'],
   keys: [keyAt(2, 'RO')],
@@ -32,10 +32,10 @@ export const objectCommand: CommandSpec = {
   arity: -2,
   flags: [],
   subcommands: [
-    tells('encoding key@0', 3, '2.2.3', 'Tells the encoding of a value.', ofKey(encoding)),
-    tells('freq key@0', 3, '4.0.0', 'Tells how often a key is used.', ofKey(frequency)),
-    tells('idletime key@0', 3, '2.2.3', 'Tells for how long a key has not been used.', ofKey(idleTime)),
-    tells('refcount key@0', 3, '2.2.3', 'Tells the count of references to a value.', ofKey(references)),
+    reports('encoding key@0', 3, '2.2.3', 'Tells the encoding of a value.', ofKey(encoding)),
+    reports('freq key@0', 3, '4.0.0', 'Tells how often a key is used.', ofKey(frequency)),
+    reports('idletime key@0', 3, '2.2.3', 'Tells for how long a key has not been used.', ofKey(idleTime)),
+    reports('refcount key@0', 3, '2.2.3', 'Tells the count of references to a value.', ofKey(references)),
     commandsWith({ ...GENERIC, flags: ['loading', 'stale'] })(
       'help',
       2,

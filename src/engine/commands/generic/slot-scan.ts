@@ -9,7 +9,7 @@
  * On a different process the slot's scan restarts, with steps of twice the size. So the scan ends however often the slot moves.
  */
 import { Entry } from '../../../data/keyspace/entry.js';
-import { POSITION_COUNT, walkSlot } from '../../../data/keyspace/slot-walk.js';
+import { POSITION_COUNT, walkSlot } from '../../../data/keyspace/slot-scan.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -19,7 +19,7 @@ const HALF_TAG_COUNT = 2 ** 11;
 const TAG_COUNT = HALF_TAG_COUNT ** 2;
 /** A position is a multiple of its stride, so `2 * position + stride` holds both: the lowest bit that is set is the stride. */
 const STEP_COUNT = 2 * POSITION_COUNT;
-const PLACE_COUNT = 2 * TAG_COUNT * STEP_COUNT;
+const CURSOR_COUNT = 2 * TAG_COUNT * STEP_COUNT;
 export const FIRST_OPTION = 5;
 
 interface Step {
@@ -30,7 +30,7 @@ interface Step {
 
 const FIRST_STEP: Step = { position: 0, stride: 1 };
 
-interface Place extends Step {
+interface SlotCursor extends Step {
   /** In the second pass the upper half of the tag is the owner's, and the lower half the target's. */
   readonly isSecondPass: boolean;
   readonly tag: number;
@@ -46,20 +46,20 @@ export function scanSlots(
 ): boolean {
   const { database, reply, server } = client;
   const { table } = database;
-  let [slot, place, visited] = [2, 3, 4].map((at) => (at < request.count ? request.safeInteger(at) : NaN));
+  let [slot, cursor, visited] = [2, 3, 4].map((at) => (at < request.count ? request.safeInteger(at) : NaN));
   if (
     table.slots === null ||
-    !(slot >= 0 && slot < SLOT_COUNT && place >= 0 && place < PLACE_COUNT && visited >= 0)
+    !(slot >= 0 && slot < SLOT_COUNT && cursor >= 0 && cursor < CURSOR_COUNT && visited >= 0)
   ) {
     reply.error('ERR invalid cursor');
     return false;
   }
   // The owner's pass is complete only if the slot has not been closed again meanwhile, so an open slot has another tag.
-  const [ownTag, openTag] = [0, 6].map((at) => parseInt(server.runId.slice(at, at + 6), 16) % TAG_COUNT);
-  const given = placeOf(place);
+  const [processTag, openTag] = [0, 6].map((at) => parseInt(server.runId.slice(at, at + 6), 16) % TAG_COUNT);
+  const given = cursorOf(cursor);
   let state = rules.stateOf(slot);
   const hasHadPass =
-    state === 'migrating' && given.isSecondPass && upperHalf(given.tag) === upperHalf(ownTag);
+    state === 'migrating' && given.isSecondPass && upperHalf(given.tag) === upperHalf(processTag);
   if (
     hasHadPass ||
     state === 'elsewhere' ||
@@ -70,56 +70,58 @@ export function scanSlots(
   }
   const entry = new Entry(database);
   const found: number[] = [];
-  for (let from = startOf(given, state, ownTag, openTag); ; from = FIRST_STEP) {
+  for (let from = startOf(given, state, processTag, openTag); ; from = FIRST_STEP) {
     const { stride } = from;
     found.length = 0;
     const position = walkSlot(table, table.slots, slot, from, count, found);
     for (const address of found) visit(entry.locateRecord(table, address));
     visited += Math.ceil(found.length / stride);
-    place = 0;
+    cursor = 0;
     if (position < POSITION_COUNT) {
       const isSecondPass = state === 'importing';
       const tag = isSecondPass
-        ? upperHalf(given.tag) + lowerHalf(ownTag)
+        ? upperHalf(given.tag) + lowerHalf(processTag)
         : state === 'migrating'
           ? openTag
-          : ownTag;
-      place = numberOf({ isSecondPass, tag, position, stride });
+          : processTag;
+      cursor = numberOf({ isSecondPass, tag, position, stride });
       visited = Math.max(visited, count);
     } else if (state === 'migrating') {
-      place = numberOf({ isSecondPass: true, tag: upperHalf(ownTag), position: 0, stride });
+      cursor = numberOf({ isSecondPass: true, tag: upperHalf(processTag), position: 0, stride });
     }
-    if (place !== 0 || ++slot === SLOT_COUNT || visited >= count) break;
+    if (cursor !== 0 || ++slot === SLOT_COUNT || visited >= count) break;
     state = rules.stateOf(slot);
     if (state === 'importing' || state === 'elsewhere') break;
   }
   reply.arrayHeader(4);
-  for (const value of [slot, place, visited]) reply.integer(value);
+  for (const value of [slot, cursor, visited]) reply.integer(value);
   return true;
 }
 
 /** The step with which this process continues. A target that has become the owner continues its pass. */
 function startOf(
-  { isSecondPass, tag, position, stride }: Place,
+  { isSecondPass, tag, position, stride }: SlotCursor,
   state: SlotState,
-  ownTag: number,
+  processTag: number,
   openTag: number,
 ): Step {
   if (stride === 0) return FIRST_STEP;
-  const isOwn = isSecondPass
-    ? lowerHalf(tag) === lowerHalf(ownTag)
-    : tag === ownTag || (tag === openTag && state === 'migrating');
-  return isOwn ? { position, stride } : { position: 0, stride: Math.min(POSITION_COUNT, 2 * stride) };
+  const isFromThisProcess = isSecondPass
+    ? lowerHalf(tag) === lowerHalf(processTag)
+    : tag === processTag || (tag === openTag && state === 'migrating');
+  return isFromThisProcess
+    ? { position, stride }
+    : { position: 0, stride: Math.min(POSITION_COUNT, 2 * stride) };
 }
 
-function placeOf(number: number): Place {
+function cursorOf(number: number): SlotCursor {
   const rest = Math.floor(number / STEP_COUNT);
   const step = number % STEP_COUNT;
   const stride = step & -step;
   return { isSecondPass: rest >= TAG_COUNT, tag: rest % TAG_COUNT, position: (step - stride) / 2, stride };
 }
 
-function numberOf({ isSecondPass, tag, position, stride }: Place): number {
+function numberOf({ isSecondPass, tag, position, stride }: SlotCursor): number {
   return ((isSecondPass ? TAG_COUNT : 0) + tag) * STEP_COUNT + 2 * position + stride;
 }
 

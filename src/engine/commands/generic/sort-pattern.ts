@@ -5,7 +5,7 @@
 import type { Database } from '../../../data/keyspace/database.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';

@@ -7,11 +7,11 @@ import type { Entry } from '../../../data/keyspace/entry.js';
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import { DetachedValue, TypeCode } from '../../../data/keyspace/value.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { doubleIn } from '../../../base/resp/number-bytes.js';
 import type { Request } from '../../../base/resp/request.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
-import { LONGEST_STRING_BYTES, STRING_TOO_LONG } from '../../../base/resp/string-limits.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
+import { MAX_STRING_BYTES, STRING_TOO_LONG } from '../../../base/resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, type KeySpec } from '../../server/dispatch/command.js';
 import { LIST } from '../../../data/value-types/list/type.js';
@@ -22,9 +22,9 @@ import { integerAt, parseLenientDouble } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { asType } from '../lookups.js';
-import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
+import { ELEMENT_OVERHEAD_BYTES, mayAllocate } from '../memory-check.js';
 import { auxiliary, collected } from '../sorted-sets/scored-list.js';
-import { storeResult } from '../storing.js';
+import { storeResult } from '../store-result.js';
 import { patternAt, type SortPattern } from './sort-pattern.js';
 
 const SORTSTORE = keyEvent('List', 'sortstore');
@@ -98,7 +98,7 @@ function sort(client: Client, request: Request, mayStore: boolean): void {
     options.by = null;
   }
   if (!collectElements(client, entry, options)) return;
-  if (!options.keepsOrder && !order(client, options))
+  if (!options.keepsOrder && !sortElements(client, options))
     client.reply.error("ERR One or more scores can't be converted into double");
   else if (options.storeIndex === 0) writeOutput(client, options);
   else storeOutput(client, request, options, isSet);
@@ -143,7 +143,7 @@ function collectElements(client: Client, entry: Entry, options: SortOptions): bo
   const count = isRange ? countOf(size, options) : size;
   const isReversed = isRange && options.direction === -1;
   const first = !isRange ? 0 : isReversed ? size - options.offset - count : options.offset;
-  if (!mayTake(client, count * ELEMENT_OVERHEAD_BYTES * (options.alpha && options.by !== null ? 2 : 1)))
+  if (!mayAllocate(client, count * ELEMENT_OVERHEAD_BYTES * (options.alpha && options.by !== null ? 2 : 1)))
     return false;
   if (isRange) options.offset = 0;
   collected.clear().expect(count);
@@ -173,11 +173,11 @@ function countOf(size: number, { offset, count }: SortOptions): number {
 }
 
 /** Sorts the elements. Returns false when a weight is not a number. */
-function order(client: Client, { by, alpha, direction, offset, count }: SortOptions): boolean {
+function sortElements(client: Client, { by, alpha, direction, offset, count }: SortOptions): boolean {
   const { size, scores } = collected;
   auxiliary.clear().expect(size);
   for (let item = 0; item < size; item++) {
-    const exists = show(client, item, by);
+    const exists = selectElement(client, item, by);
     scores[item] = !exists ? 0 : alpha ? prefixOf(current) : weightOf(current);
     if (Number.isNaN(scores[item])) return false;
     // An element without a text sorts before all others.
@@ -204,12 +204,12 @@ function prefixOf({ bytes, start, end }: ByteRange): number {
 function weightOf({ bytes, start, end }: ByteRange): number {
   const plain = doubleIn(bytes, start, end);
   if (!Number.isNaN(plain)) return plain;
-  const [text] = sliceBytes(bytes, start, Math.min(end - start, LONGEST_STRING_BYTES)).split('\0', 1);
+  const [text] = sliceBytes(bytes, start, Math.min(end - start, MAX_STRING_BYTES)).split('\0', 1);
   return parseLenientDouble(text);
 }
 
 /** Sets {@link current} to the element at a rank, or to its value by a pattern. Returns false, with no bytes, if there is none. */
-function show(client: Client, rank: number, pattern: SortPattern | null): boolean {
+function selectElement(client: Client, rank: number, pattern: SortPattern | null): boolean {
   collected.seek(rank);
   current.set(collected.bytes, collected.start, collected.end);
   if (pattern === null || pattern.lookUp(client.database, current)) return true;
@@ -224,7 +224,7 @@ function writeOutput(client: Client, options: SortOptions): void {
   reply.arrayHeader(count * patterns.length);
   for (let i = 0; i < count; i++) {
     for (const pattern of patterns) {
-      if (show(client, options.offset + i, pattern))
+      if (selectElement(client, options.offset + i, pattern))
         reply.bulkBuffer(current.bytes, current.start, current.end);
       else reply.nullBulk();
     }
@@ -238,13 +238,13 @@ function storeOutput(client: Client, request: Request, options: SortOptions, isS
   const patterns = options.get.length > 0 ? options.get : [null];
   for (let i = 0; i < count; i++) {
     for (const pattern of patterns) {
-      show(client, options.offset + i, pattern);
+      selectElement(client, options.offset + i, pattern);
       // A string can be longer than an element of a list may be.
-      if (current.length > LONGEST_STRING_BYTES) {
+      if (current.length > MAX_STRING_BYTES) {
         result.free();
         return client.reply.error(STRING_TOO_LONG);
       }
-      if (!mayTake(client, current.length + LIST_ELEMENT_BYTES)) return result.free();
+      if (!mayAllocate(client, current.length + LIST_ELEMENT_BYTES)) return result.free();
       list.push(false, current.bytes, current.start, current.end);
     }
   }

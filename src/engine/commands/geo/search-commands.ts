@@ -7,7 +7,7 @@ import { keyAt, type CommandHandler, type KeySpec } from '../../server/dispatch/
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { commandsWith } from '../declaration.js';
 import { readAs } from '../lookups.js';
-import { storeResult } from '../storing.js';
+import { storeResult } from '../store-result.js';
 import { collect } from '../sorted-sets/results.js';
 import { collected } from '../sorted-sets/scored-list.js';
 import { positionOf } from './geohash.js';

@@ -39,13 +39,13 @@ export function search(
   const { bounds } = area;
   const { west, east, south, north } = outerBoundsOf(bounds);
   const cell = centerCellOf(area);
-  const own = boundsOf(cell);
+  const centerBounds = boundsOf(cell);
   const side = 1 << (MAX_STEP - cell.step);
   const visited: number[] = [];
   found.expect(set.size);
   set.rewind();
   for (let i = 0; i < EAST.length && found.size < limit; i++) {
-    if (cell.step >= 2 && isOutOfReach(own, bounds, EAST[i], NORTH[i])) continue;
+    if (cell.step >= 2 && isOutOfReach(centerBounds, bounds, EAST[i], NORTH[i])) continue;
     const code = codeOf(neighborOf(cell, EAST[i], NORTH[i]));
     // On a grid of few cells, several directions lead to the same neighbor.
     if (cell.step < 2 && visited.includes(code)) continue;
@@ -110,11 +110,11 @@ function estimatedStep(reachMeters: number, latitude: number): number {
 }
 
 /** A neighbor is not needed when the center's own cell extends beyond the area on that side. */
-function isOutOfReach(own: Bounds, bounds: Bounds, east: number, north: number): boolean {
+function isOutOfReach(centerBounds: Bounds, bounds: Bounds, east: number, north: number): boolean {
   return (
-    (north < 0 && own.south < bounds.south) ||
-    (north > 0 && own.north > bounds.north) ||
-    (east < 0 && own.west < bounds.west) ||
-    (east > 0 && own.east > bounds.east)
+    (north < 0 && centerBounds.south < bounds.south) ||
+    (north > 0 && centerBounds.north > bounds.north) ||
+    (east < 0 && centerBounds.west < bounds.west) ||
+    (east > 0 && centerBounds.east > bounds.east)
   );
 }

@@ -104,7 +104,7 @@ export const expiringFieldCommands = [
 /** The arguments with the fields that the running command has changed. */
 let changedFields: number[] = [];
 let changedCount = 0;
-const MOST_KEPT_FIELDS = 1024;
+const MAX_KEPT_FIELDS = 1024;
 
 /** A master immediately deletes a field whose expire time has passed. A replica waits for its master to delete it. */
 function hasPassed({ keyspace }: Entry, atMs: number): boolean {
@@ -135,7 +135,7 @@ function endTimeChanges(
   const { dispatcher } = client.server;
   const isDeleted = hasPassed(entry, atMs);
   entry.changed(isDeleted ? HDEL : atMs === NEVER ? HPERSIST : HEXPIRE, changedCount);
-  if (atMs !== NEVER && !isDeleted) entry.noteLocalExpiry(atMs);
+  if (atMs !== NEVER && !isDeleted) entry.reportLocalExpiry(atMs);
   if (isDeleted) {
     for (let i = 0; i < changedCount; i++)
       dispatcher.propagateAs(client, 3)?.text('HDEL').copy(request, 1).copy(request, changedFields[i]);
@@ -154,7 +154,7 @@ function endTimeChanges(
 /** Ends a propagated command with the changed fields. */
 function endChanges(writer: CommandWriter | null, request: Request): void {
   for (let i = 0; writer !== null && i < changedCount; i++) writer.copy(request, changedFields[i]);
-  if (changedFields.length > MOST_KEPT_FIELDS) changedFields = [];
+  if (changedFields.length > MAX_KEPT_FIELDS) changedFields = [];
 }
 
 function hexpire(form: ExpireForm): CommandHandler {
@@ -272,7 +272,7 @@ function hsetex(client: Client, request: Request): void {
   entry.changed(HSET, (to - from) / 2);
   if (atMs !== NEVER) {
     entry.notify(HEXPIRE);
-    entry.noteLocalExpiry(atMs);
+    entry.reportLocalExpiry(atMs);
   }
   const writer = client.server.dispatcher.propagateAs(
     client,

@@ -5,7 +5,7 @@
 import { NEVER } from '../../../data/keyspace/store/time-queue.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import { LATEST_MS } from '../../../data/value-types/hash/hash.js';
+import { MAX_EXPIRE_TIME_MS } from '../../../data/value-types/hash/hash.js';
 import { invalidExpireTime, NOT_AN_INTEGER, SYNTAX_ERROR } from '../error-texts.js';
 import { expireFormAt, type ExpireForm } from '../expire-time.js';
 
@@ -23,10 +23,10 @@ export const enum Option {
 }
 
 /** The names of the options, indexed by bit number. */
-const WORDS = ['nx', 'xx', 'gt', 'lt', 'fnx', 'fxx', '', 'persist', 'keepttl'];
+const OPTION_NAMES = ['nx', 'xx', 'gt', 'lt', 'fnx', 'fxx', '', 'persist', 'keepttl'];
 const EXPIRY_OPTIONS = Option.Time | Option.Persist | Option.KeepTtl;
 /** Redis's limit for `numfields`. */
-const MOST_FIELDS = 2 ** 31 - 1;
+const MAX_FIELDS = 2 ** 31 - 1;
 const MUST_MATCH = 'The `numfields` parameter must match the number of arguments';
 
 /** The arguments of the running command. */
@@ -127,8 +127,8 @@ export function onlyCondition(): string | null {
 
 /** The option in an argument, or 0. */
 function optionAt(request: Request, index: number, allowed: number): number {
-  for (let bit = 0; bit < WORDS.length; bit++)
-    if (((allowed >> bit) & 1) !== 0 && request.isWord(index, WORDS[bit])) return 1 << bit;
+  for (let bit = 0; bit < OPTION_NAMES.length; bit++)
+    if (((allowed >> bit) & 1) !== 0 && request.isWord(index, OPTION_NAMES[bit])) return 1 << bit;
   return 0;
 }
 
@@ -143,7 +143,7 @@ function parseFields(
   if (parsed.from !== 0) return refuse(client, 'ERR FIELDS keyword specified multiple times');
   if (index + 2 >= request.count) return refuse(client, 'ERR wrong number of arguments');
   const count = request.safeInteger(index + 1);
-  if (!(count > 0 && count <= MOST_FIELDS))
+  if (!(count > 0 && count <= MAX_FIELDS))
     return refuse(
       client,
       isExpire ? 'ERR Parameter `numFields` should be greater than 0' : 'ERR invalid number of fields',
@@ -161,8 +161,8 @@ function parseTime(client: Client, request: Request, index: number, form: Expire
   if (given < 0) return refuse(client, 'ERR invalid expire time, must be >= 0');
   const atMs = given * (form.inSeconds ? 1000 : 1) + (form.isRelative ? client.server.keyspace.nowMs : 0);
   // A Valkey master allows later times. In the snapshots of Redis, 0 stands for no time.
-  if (atMs > LATEST_MS && !client.isTrusted)
+  if (atMs > MAX_EXPIRE_TIME_MS && !client.isTrusted)
     return refuse(client, invalidExpireTime(client.command?.fullName ?? ''));
-  parsed.atMs = Math.min(Math.max(atMs, 1), LATEST_MS);
+  parsed.atMs = Math.min(Math.max(atMs, 1), MAX_EXPIRE_TIME_MS);
   return true;
 }

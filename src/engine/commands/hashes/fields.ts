@@ -2,10 +2,10 @@
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import { NEVER } from '../../../data/keyspace/store/time-queue.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { integerIn, LONGEST_INTEGER } from '../../../base/resp/number-bytes.js';
+import { integerIn, MAX_INTEGER_LENGTH } from '../../../base/resp/number-bytes.js';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../../../base/resp/numbers.js';
 import type { Request } from '../../../base/resp/request.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';
 import { prefetchAhead } from '../../server/dispatch/prefetch.js';
@@ -173,7 +173,7 @@ function hincrby(client: Client, request: Request): void {
     reply.integer(result);
   } else {
     // Reading one character more than the longest integer is enough to show that the text is not an integer.
-    const length = Math.min(hash.valueEnd - hash.valueStart, LONGEST_INTEGER + 1);
+    const length = Math.min(hash.valueEnd - hash.valueStart, MAX_INTEGER_LENGTH + 1);
     const old = exists ? parseInt64(sliceBytes(hash.bytes, hash.valueStart, length)) : 0n;
     if (old === null) return reply.error('ERR hash value is not an integer');
     const wide = old + (request.int64(3) as bigint);

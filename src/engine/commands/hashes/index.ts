@@ -1,6 +1,6 @@
 /** The hash commands. */
 import { expiringFieldCommands } from './expiring-fields.js';
 import { fieldCommands } from './fields.js';
-import { wholeHashCommands } from './whole.js';
+import { allFieldsCommands } from './all-fields.js';
 
-export const hashCommands = [...fieldCommands, ...wholeHashCommands, ...expiringFieldCommands];
+export const hashCommands = [...fieldCommands, ...allFieldsCommands, ...expiringFieldCommands];

@@ -2,7 +2,7 @@
  * The dense encoding: registers of six bits, the lowest bits first. `start` is the position of the first register. Loops over
  * all registers take a group of 16 at a time, which is three words.
  */
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 import { DENSE_BYTES } from './header.js';
 
 const GROUP_BYTES = 12;
@@ -49,9 +49,9 @@ export function countValues(bytes: Buffer, histogram: Int32Array): void {
     counts[last >>> 20]++;
   }
   histogram.fill(0);
-  const greatest = (seen | (seen >> 6) | (seen >> 12) | (seen >> 18)) & 63;
-  for (let high = 0; high <= greatest; high++) {
-    for (let low = 0; low <= greatest; low++) {
+  const max = (seen | (seen >> 6) | (seen >> 12) | (seen >> 18)) & 63;
+  for (let high = 0; high <= max; high++) {
+    for (let low = 0; low <= max; low++) {
       const count = counts[(high << 6) | low];
       if (count === 0) continue;
       counts[(high << 6) | low] = 0;

@@ -6,7 +6,7 @@ import { REGISTERS, VALUE_BITS } from './header.js';
 
 const ALPHA_INFINITY = 0.72134752044448170368;
 /** The greatest double in the range of an integer reply. Only registers that a client has set directly give more. */
-const GREATEST_ESTIMATE = 2 ** 63 - 1024;
+const MAX_ESTIMATE = 2 ** 63 - 1024;
 
 /** @param histogram the number of registers for each value */
 export function estimate(histogram: Int32Array): number {
@@ -16,7 +16,7 @@ export function estimate(histogram: Int32Array): number {
     z *= 0.5;
   }
   z += REGISTERS * sigma(histogram[0] / REGISTERS);
-  return Math.min(Math.round((ALPHA_INFINITY * REGISTERS * REGISTERS) / z), GREATEST_ESTIMATE);
+  return Math.min(Math.round((ALPHA_INFINITY * REGISTERS * REGISTERS) / z), MAX_ESTIMATE);
 }
 
 function sigma(x: number): number {

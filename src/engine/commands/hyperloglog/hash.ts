@@ -1,5 +1,5 @@
 /** The hash of elements: MurmurHash64A with Redis's seed, in halves of 32 bits, because bigints are allocated. */
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 import { INDEX_BITS, REGISTERS, VALUE_BITS } from './header.js';
 
 const SEED = 0xadc83b19;

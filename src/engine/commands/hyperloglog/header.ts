@@ -3,7 +3,7 @@
  * (little endian; the highest bit marks it as stale). RDB files and clients see all bytes, so the layout is that of Redis.
  */
 import type { Value } from '../../../data/keyspace/value.js';
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 
 export const HEADER_BYTES = 16;
 export const INDEX_BITS = 14;

@@ -2,7 +2,7 @@
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import { DetachedValue, TypeCode, type Value } from '../../../data/keyspace/value.js';
-import { allocateBytes, scratchBytesOf } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, scratchBytesOf } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange } from '../../server/dispatch/command.js';
@@ -10,7 +10,7 @@ import { padTo } from '../../../data/value-types/string/string.js';
 import { STRING } from '../../../data/value-types/string/type.js';
 import { commandsWith } from '../declaration.js';
 import { asType } from '../lookups.js';
-import { mayGrow } from '../memory-room.js';
+import { mayGrow } from '../memory-check.js';
 import { raiseDense, registerAt } from './dense.js';
 import { hashElement } from './hash.js';
 import {
@@ -92,11 +92,11 @@ function uniteKeys(client: Client, request: Request): boolean {
   return true;
 }
 
-function add(value: Value, hash: number, mostSparseBytes: number): Raise {
+function add(value: Value, hash: number, maxSparseBytes: number): Raise {
   const index = hash & (REGISTERS - 1);
   const wanted = hash >> INDEX_BITS;
   if (isSparse(value)) {
-    const result = raiseSparse(value, index, wanted, mostSparseBytes);
+    const result = raiseSparse(value, index, wanted, maxSparseBytes);
     if (result !== Raise.NeedsDense) return result;
     if (!union.clear().add(value)) return Raise.Corrupt;
     union.storeDense(value);
@@ -111,10 +111,10 @@ function pfadd(client: Client, request: Request): void {
   if (!isUsable(client, entry)) return;
   let changes = entry.exists ? 0 : 1;
   if (!prepare(client, entry)) return;
-  const mostSparseBytes = client.server.config.values['hll-sparse-max-bytes'];
+  const maxSparseBytes = client.server.config.values['hll-sparse-max-bytes'];
   let result = Raise.Unchanged;
   for (let i = 2; i < request.count && result !== Raise.Corrupt; i++) {
-    result = add(entry, hashElement(request.buffer, request.startOf(i), request.endOf(i)), mostSparseBytes);
+    result = add(entry, hashElement(request.buffer, request.startOf(i), request.endOf(i)), maxSparseBytes);
     if (result === Raise.Raised) changes++;
   }
   if (changes > 0) {
@@ -154,8 +154,8 @@ function pfmerge(client: Client, request: Request): void {
   const entry = client.database.at(request, 1);
   if (!prepare(client, entry)) return;
   // As in Redis, a value that does not grow stays sparse.
-  const mostBytes = Math.max(client.server.config.values['hll-sparse-max-bytes'], entry.length);
-  if (union.hasDense || !setSparse(entry, union, mostBytes)) union.storeDense(entry);
+  const maxBytes = Math.max(client.server.config.values['hll-sparse-max-bytes'], entry.length);
+  if (union.hasDense || !setSparse(entry, union, maxBytes)) union.storeDense(entry);
   markStale(entry);
   entry.changed(PFADD);
   client.reply.ok();

@@ -3,15 +3,15 @@
  * value v+1, n+1 times. A client can set any bytes, so no function relies on the sum of the runs.
  */
 import type { Value } from '../../../data/keyspace/value.js';
-import { allocateBytes, copyBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes } from '../../../base/resp/buffer-operations.js';
 import { raiseDense, registerAt } from './dense.js';
 import { Encoding, HEADER_BYTES, REGISTERS, setEncoding } from './header.js';
 
 const LONG_ZEROS = 0x40;
 const VALUES = 0x80;
-const LONGEST_SHORT_ZEROS = 64;
-const LONGEST_VALUE_RUN = 4;
-const GREATEST_VALUE = 32;
+const MAX_SHORT_ZERO_RUN = 64;
+const MAX_VALUE_RUN = 4;
+const MAX_VALUE = 32;
 /** After a change, Redis merges equal runs within this many runs. The same rule gives the same bytes. */
 const JOINED_RUNS = 5;
 
@@ -43,7 +43,7 @@ function runLength(bytes: Buffer, at: number): number {
 function writeRun(target: Buffer, at: number, value: number, length: number): number {
   const last = length - 1;
   if (length === 0) return at;
-  if (value === 0 && length > LONGEST_SHORT_ZEROS) {
+  if (value === 0 && length > MAX_SHORT_ZERO_RUN) {
     target[at] = LONG_ZEROS | (last >> 8);
     target[at + 1] = last;
     return at + 2;
@@ -58,8 +58,8 @@ export function setEmpty(value: Value): void {
 }
 
 /** Splits the run that contains the register, unless the value would grow beyond `maxBytes`. */
-export function raiseSparse(value: Value, index: number, wanted: number, mostBytes: number): Raise {
-  if (wanted > GREATEST_VALUE) return Raise.NeedsDense;
+export function raiseSparse(value: Value, index: number, wanted: number, maxBytes: number): Raise {
+  if (wanted > MAX_VALUE) return Raise.NeedsDense;
   const { bytes, start, end } = value;
   let at = start + HEADER_BYTES;
   let previous = at;
@@ -77,7 +77,7 @@ export function raiseSparse(value: Value, index: number, wanted: number, mostByt
   const oldBytes = runBytes(bytes[at]);
   const raisedEnd = writeRun(runs, writeRun(runs, 0, old, index - first), wanted, 1);
   const newBytes = writeRun(runs, raisedEnd, old, first + length - index - 1);
-  if (newBytes > oldBytes && value.length + newBytes - oldBytes > mostBytes) return Raise.NeedsDense;
+  if (newBytes > oldBytes && value.length + newBytes - oldBytes > maxBytes) return Raise.NeedsDense;
   const room = value.splice(at - start, oldBytes, newBytes, 0);
   copyBytes(runs, 0, value.bytes, room, newBytes);
   joinRuns(value, previous - start);
@@ -90,7 +90,7 @@ function joinRuns(value: Value, from: number): void {
     const at = value.start + offset;
     const code = bytes[at];
     const length = (code & 3) + (bytes[at + 1] & 3) + 2;
-    if (code >= VALUES && code >> 2 === bytes[at + 1] >> 2 && length <= LONGEST_VALUE_RUN) {
+    if (code >= VALUES && code >> 2 === bytes[at + 1] >> 2 && length <= MAX_VALUE_RUN) {
       writeRun(bytes, at, runValue(code), length);
       value.splice(offset + 1, 1, 0, 0);
     } else offset += runBytes(code);
@@ -128,7 +128,7 @@ export function mergeSparse(
 }
 
 /** Gives a value these dense registers. Returns false, without a change, if they need the dense encoding. */
-export function setSparse(value: Value, { registers, raised }: FewRegisters, mostBytes: number): boolean {
+export function setSparse(value: Value, { registers, raised }: FewRegisters, maxBytes: number): boolean {
   let at = 0;
   let current = 0;
   // The run of equal values that has not been written yet.
@@ -140,8 +140,8 @@ export function setSparse(value: Value, { registers, raised }: FewRegisters, mos
       bits ^= 1 << (31 - bit);
       const index = (word << 5) + bit;
       const register = registerAt(registers, 0, index);
-      if (register > GREATEST_VALUE) return false;
-      if (register !== current || index > end || end - first === LONGEST_VALUE_RUN) {
+      if (register > MAX_VALUE) return false;
+      if (register !== current || index > end || end - first === MAX_VALUE_RUN) {
         at = writeRun(runs, writeRun(runs, at, current, end - first), 0, index - end);
         current = register;
         first = index;
@@ -150,7 +150,7 @@ export function setSparse(value: Value, { registers, raised }: FewRegisters, mos
     }
   }
   at = writeRun(runs, writeRun(runs, at, current, end - first), 0, REGISTERS - end);
-  if (HEADER_BYTES + at > mostBytes) return false;
+  if (HEADER_BYTES + at > maxBytes) return false;
   const room = setEncoding(value, Encoding.Sparse, at);
   copyBytes(runs, 0, value.bytes, room, at);
   return true;

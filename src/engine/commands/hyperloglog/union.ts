@@ -2,7 +2,7 @@
 import { UNION } from '../../../data/kernels/code/areas.js';
 import { kernels, staged, workspace } from '../../../data/kernels/workspace.js';
 import type { Value } from '../../../data/keyspace/value.js';
-import { copyBytes, withView } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, withView } from '../../../base/resp/buffer-operations.js';
 import { countValues } from './dense.js';
 import { estimate } from './estimate.js';
 import { DENSE_BYTES, Encoding, HEADER_BYTES, isSparse, REGISTERS, setEncoding } from './header.js';

@@ -14,8 +14,8 @@ export function humanBytes(bytes: number): string {
 }
 
 /** A fraction as a percentage with two decimals; 0 when the total is 0. */
-export function percentage(part: number, whole: number): string {
-  return `${(whole === 0 ? 0 : (part / whole) * 100).toFixed(2)}%`;
+export function percentage(part: number, total: number): string {
+  return `${(total === 0 ? 0 : (part / total) * 100).toFixed(2)}%`;
 }
 
 /** A quotient with two decimals; 0 when the divisor is 0. */

@@ -24,7 +24,7 @@ import {
 import { tlsSection } from './tls-section.js';
 
 /** A limit on the request size, because the arguments are stored with a cached INFO text. */
-const LONGEST_SHARED_REQUEST_BYTES = 256;
+const MAX_SHARED_REQUEST_BYTES = 256;
 
 export const infoCommand: CommandSpec = {
   name: 'info',
@@ -42,8 +42,7 @@ export const infoCommand: CommandSpec = {
     client.infoRequests++;
     const { info, runQueue } = client.server;
     const names = request.texts(1).map(toLowerAscii);
-    const mayShare =
-      runQueue.hasWaitedForTurn(client) && request.argumentBytes <= LONGEST_SHARED_REQUEST_BYTES;
+    const mayShare = runQueue.hasWaitedForTurn(client) && request.argumentBytes <= MAX_SHARED_REQUEST_BYTES;
     client.reply.verbatim('txt', mayShare ? info.renderShared(names, runQueue.turns) : info.render(names));
   },
 };

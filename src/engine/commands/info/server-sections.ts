@@ -1,5 +1,5 @@
 /** INFO sections about the process and its connections: server, clients, cpu, modules, cluster. */
-import { shownPort } from '../../../base/config/client-port.js';
+import { displayPort } from '../../../base/config/client-port.js';
 import { supervisorOf } from '../../../base/config/supervisor.js';
 import { VEDETTE_VERSION } from '../../../base/config/version.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
@@ -39,7 +39,7 @@ function write(server: Server, info: InfoWriter): void {
   info.field('process_id', processes.pid);
   info.field('process_supervised', supervisorOf(config, processes) ?? 'no');
   info.field('run_id', server.runId);
-  info.field('tcp_port', shownPort(config.values));
+  info.field('tcp_port', displayPort(config.values));
   info.field('server_time_usec', wallMicroseconds(clock));
   info.field('uptime_in_seconds', uptimeSeconds);
   info.field('uptime_in_days', Math.floor(uptimeSeconds / SECONDS_PER_DAY));
@@ -70,9 +70,12 @@ export function clientsSection(server: Server): InfoSection {
     isDefault: true,
     inAll: true,
     write: (info) => {
-      const { ownTraffic } = server.clients;
+      const { internalTraffic } = server.clients;
       const totals = server.clients.totals.read();
-      info.field('connected_clients', server.clients.count - ownTraffic.count(() => true) - totals.replicas);
+      info.field(
+        'connected_clients',
+        server.clients.count - internalTraffic.count(() => true) - totals.replicas,
+      );
       info.field('cluster_connections', server.clusterUsage().connections);
       info.field('maxclients', server.config.values.maxclients);
       info.field('client_recent_max_input_buffer', totals.maxInputBytes);
@@ -82,7 +85,7 @@ export function clientsSection(server: Server): InfoSection {
         server.blocking.blockedClients +
           server.pause.postponedCount +
           server.keyHolds.waitingCount -
-          ownTraffic.count(({ blocked }) => blocked !== null),
+          internalTraffic.count(({ blocked }) => blocked !== null),
       );
       info.field('tracking_clients', server.tracking.clientCount);
       info.field('pubsub_clients', totals.subscribers);

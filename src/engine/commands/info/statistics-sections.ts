@@ -96,8 +96,8 @@ export function debugSection({ statistics }: Server): InfoSection {
     write: (info) => {
       info.field('eventloop_duration_aof_sum', microseconds(statistics.aofMilliseconds));
       info.field('eventloop_duration_cron_sum', microseconds(statistics.cronMilliseconds));
-      info.field('eventloop_duration_max', microseconds(statistics.longestTurnMs));
-      info.field('eventloop_cmd_per_cycle_max', statistics.mostCommandsPerTurn);
+      info.field('eventloop_duration_max', microseconds(statistics.maxTurnMs));
+      info.field('eventloop_cmd_per_cycle_max', statistics.maxCommandsPerTurn);
     },
   };
 }

@@ -96,23 +96,23 @@ function lpos(client: Client, request: Request): void {
   let rank = 1;
   // Without COUNT the reply is one position and no array.
   let count = -1;
-  let mostCompared = 0;
+  let maxCompared = 0;
   for (let i = 3; i < request.count; i += 2) {
     if (i + 1 === request.count) return reply.error(SYNTAX_ERROR);
     if (request.isWord(i, 'rank')) rank = rankAt(client, request, i + 1);
     else if (request.isWord(i, 'count'))
       count = integerFrom(client, request, i + 1, 0, "ERR COUNT can't be negative");
     else if (request.isWord(i, 'maxlen'))
-      mostCompared = integerFrom(client, request, i + 1, 0, "ERR MAXLEN can't be negative");
+      maxCompared = integerFrom(client, request, i + 1, 0, "ERR MAXLEN can't be negative");
     else return reply.error(SYNTAX_ERROR);
-    if (Number.isNaN(rank + count + mostCompared)) return;
+    if (Number.isNaN(rank + count + maxCompared)) return;
   }
   const list = readAs(client, request, 1, LIST);
   if (list === null) return;
   const positions: number[] = [];
   const wanted = count === 0 ? list.size : Math.abs(count);
   let skipped = Math.abs(rank) - 1;
-  let left = mostCompared === 0 ? list.size : Math.min(mostCompared, list.size);
+  let left = maxCompared === 0 ? list.size : Math.min(maxCompared, list.size);
   if (left > 0) list.seek(rank > 0 ? 0 : list.size - 1);
   const start = request.startOf(2);
   const end = request.endOf(2);

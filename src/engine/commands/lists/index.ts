@@ -1,6 +1,6 @@
 /** The list commands. */
 import { elementCommands } from './elements.js';
-import { endCommands } from './ends.js';
+import { pushPopCommands } from './push-pop.js';
 import { transferCommands } from './transfers.js';
 
-export const listCommands = [...endCommands, ...elementCommands, ...transferCommands];
+export const listCommands = [...pushPopCommands, ...elementCommands, ...transferCommands];

@@ -1,6 +1,6 @@
 /** Commands that move an element between lists or pop from one of several lists, and their blocking forms. */
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange, keysCountedAt } from '../../server/dispatch/command.js';
@@ -9,8 +9,8 @@ import { timeoutAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { writeAs } from '../lookups.js';
-import { multiPop, waitingPop } from '../multi-pops.js';
-import { HEAD, TAIL, type ListEnd } from './ends.js';
+import { multiPop, blockingPop } from '../multi-pops.js';
+import { HEAD, TAIL, type ListEnd } from './push-pop.js';
 
 const TWO_LISTS = 'source@0 destination@1';
 const TWO_ENDS = `${TWO_LISTS} wherefrom<LEFT|RIGHT> whereto<LEFT|RIGHT>`;
@@ -62,14 +62,14 @@ export const transferCommands = [
     -3,
     '2.0.0',
     'Pops the head of a list, waiting for one.',
-    waitingPop(HEAD),
+    blockingPop(HEAD),
   ),
   waits(
     'brpop key@0... timeout:double',
     -3,
     '2.0.0',
     'Pops the tail of a list, waiting for one.',
-    waitingPop(TAIL),
+    blockingPop(TAIL),
   ),
   pops(
     `lmpop ${SOME_LISTS}`,

@@ -11,8 +11,8 @@ import { integerFrom } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { readAs } from '../lookups.js';
-import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
-import { storeResult } from '../storing.js';
+import { ELEMENT_OVERHEAD_BYTES, mayAllocate } from '../memory-check.js';
+import { storeResult } from '../store-result.js';
 import { writeMembersAt, writeSet } from './members.js';
 
 const SINTERSTORE = keyEvent('Set', 'sinterstore');
@@ -114,7 +114,7 @@ function unite(client: Client, sets: readonly MemberSet[]): DetachedValue | null
   const union = new MemberSet(result);
   for (const set of sets) {
     if (
-      !mayTake(
+      !mayAllocate(
         client,
         set.value.sizeBytes + (set.value.large === null ? set.size * ELEMENT_OVERHEAD_BYTES : 0),
       )
@@ -141,13 +141,13 @@ function copyMembers(source: MemberSet, positions: readonly number[], keepsOrder
 /** The members are measured only if a copy of the whole set would not fit. */
 function mayCopy(client: Client, source: MemberSet, positions: readonly number[]): boolean {
   const { sizeBytes } = source.value;
-  if (client.server.memory.process.take(sizeBytes)) return true;
+  if (client.server.memory.process.tryAllocate(sizeBytes)) return true;
   let bytes = positions.length * ELEMENT_OVERHEAD_BYTES;
   for (const position of positions) {
     source.seek(position);
     bytes += source.end - source.start;
   }
-  return mayTake(client, bytes);
+  return mayAllocate(client, bytes);
 }
 
 function areIntegers(set: MemberSet, positions: readonly number[]): boolean {

@@ -1,7 +1,7 @@
 /** The union, intersection and difference of sorted sets and sets. A member of a set has the score 1. */
 import { hashBytes, type HashSeed } from '../../../data/keyspace/store/key-hash.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
-import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import type { MemberSet } from '../../../data/value-types/set/member-set.js';

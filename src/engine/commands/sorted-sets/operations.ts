@@ -6,8 +6,8 @@ import { keyAt, keysCountedAt, type CommandHandler } from '../../server/dispatch
 import { doubleAt, integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
-import { isCheaperAsEffect, storeResult } from '../storing.js';
+import { ELEMENT_OVERHEAD_BYTES, mayAllocate } from '../memory-check.js';
+import { isCheaperAsEffect, storeResult } from '../store-result.js';
 import {
   AGGREGATES,
   countCommon,
@@ -82,7 +82,7 @@ function storing(operation: Operation, name: string): CommandHandler {
     const combination = readCombination(client, request, 'store', operation !== subtract);
     if (combination === null) return;
     if (!operation(combination, collected.clear())) return void collected.clear();
-    const result = collect(client, collected.sort(), 0, collected.size, collected.longestBytes);
+    const result = collect(client, collected.sort(), 0, collected.size, collected.maxElementBytes);
     collected.clear();
     if (result === null) return;
     const { operands, aggregate } = combination;
@@ -112,7 +112,7 @@ function readCombination(client: Client, request: Request, use: Use, mayWeigh: b
     return refuse(`ERR at least 1 input key is needed for '${client.command?.fullName ?? ''}' command`);
   if (keyCount > request.count - i) return refuse(SYNTAX_ERROR);
   const { hashSeed } = client.server.keyspace.limits;
-  const mayList = (count: number): boolean => mayTake(client, count * ELEMENT_OVERHEAD_BYTES);
+  const mayList = (count: number): boolean => mayAllocate(client, count * ELEMENT_OVERHEAD_BYTES);
   const combination: Combination = {
     operands: [],
     aggregate: 'sum',

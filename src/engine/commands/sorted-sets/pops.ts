@@ -9,7 +9,7 @@ import { countAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
 import { writeAs } from '../lookups.js';
-import { multiPop, waitingPop, type PopEnd } from '../multi-pops.js';
+import { multiPop, blockingPop, type PopEnd } from '../multi-pops.js';
 import { layoutFor, writeMember, writeRange, type Layout } from './results.js';
 
 const MINIMUM = endOf('min');
@@ -28,8 +28,8 @@ const MANY = 'numkeys:integer key@0... where<MIN|MAX> [COUNT=count:integer]';
 export const popCommands = [
   pops('zpopmin key@0 [count:integer]', -2, '5.0.0', 'Removes the lowest members.', MINIMUM.handler),
   pops('zpopmax key@0 [count:integer]', -2, '5.0.0', 'Removes the highest members.', MAXIMUM.handler),
-  waits('bzpopmin key@0... timeout:double', -3, '5.0.0', 'ZPOPMIN that waits.', waitingPop(MINIMUM)),
-  waits('bzpopmax key@0... timeout:double', -3, '5.0.0', 'ZPOPMAX that waits.', waitingPop(MAXIMUM)),
+  waits('bzpopmin key@0... timeout:double', -3, '5.0.0', 'ZPOPMIN that waits.', blockingPop(MINIMUM)),
+  waits('bzpopmax key@0... timeout:double', -3, '5.0.0', 'ZPOPMAX that waits.', blockingPop(MAXIMUM)),
   pops(
     `zmpop ${MANY}`,
     -4,
@@ -52,7 +52,7 @@ function endOf(word: 'min' | 'max'): PopEnd<SortedSet> & { readonly handler: Com
   const event = keyEvent('SortedSet', `zpop${word}`);
   const isMaximum = word === 'max';
   /** @param layout null for one member without an array */
-  const take = (
+  const popMembers = (
     { reply }: Client,
     entry: Entry,
     set: SortedSet,
@@ -71,7 +71,8 @@ function endOf(word: 'min' | 'max'): PopEnd<SortedSet> & { readonly handler: Com
     word,
     popCommand: event.name.toUpperCase(),
     repliesPerElement: 2,
-    pop: (client, entry, set, count) => take(client, entry, set, count || 1, count === 0 ? null : 'pairs'),
+    pop: (client, entry, set, count) =>
+      popMembers(client, entry, set, count || 1, count === 0 ? null : 'pairs'),
     handler(client, request) {
       if (request.count > 3) return client.reply.error(SYNTAX_ERROR);
       const wanted = request.count === 3 ? countAt(client, request, 2) : 1;
@@ -79,7 +80,7 @@ function endOf(word: 'min' | 'max'): PopEnd<SortedSet> & { readonly handler: Com
       const entry = client.database.at(request, 1);
       const set = writeAs(client, entry, SORTED_SET);
       const layout = request.count === 3 ? layoutFor(client.reply, true) : 'flat';
-      if (set !== null) take(client, entry, set, Math.min(wanted, set.size) | 0, layout);
+      if (set !== null) popMembers(client, entry, set, Math.min(wanted, set.size) | 0, layout);
     },
   };
 }

@@ -6,7 +6,7 @@ import { keyAt, type CommandHandler } from '../../server/dispatch/command.js';
 import { SORTED_SET } from '../../../data/value-types/sorted-set/type.js';
 import { commandsWith } from '../declaration.js';
 import { readAs, writeAs } from '../lookups.js';
-import { storeResult } from '../storing.js';
+import { storeResult } from '../store-result.js';
 import { RangeQuery, type RangeKind } from './ranges.js';
 import { collect, layoutFor, writeRange } from './results.js';
 

@@ -4,7 +4,7 @@
  */
 import { doubleIn } from '../../../base/resp/number-bytes.js';
 import type { Request } from '../../../base/resp/request.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import type { Client } from '../../server/clients/client.js';
 import { searched } from '../../../data/value-types/sorted-set/boundary.js';
 import type { SortedSet } from '../../../data/value-types/sorted-set/sorted-set.js';

@@ -3,7 +3,7 @@ import { DetachedValue, TypeCode, type Value } from '../../../data/keyspace/valu
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
 import type { Client } from '../../server/clients/client.js';
 import { SortedSet, type Ranked } from '../../../data/value-types/sorted-set/sorted-set.js';
-import { ELEMENT_OVERHEAD_BYTES, mayTake } from '../memory-room.js';
+import { ELEMENT_OVERHEAD_BYTES, mayAllocate } from '../memory-check.js';
 
 /** A member of a large sorted set is in a dictionary and in a tree. */
 const SORTED_ELEMENT_BYTES = 1.5 * ELEMENT_OVERHEAD_BYTES;
@@ -42,15 +42,15 @@ export function collect(
   source: Ranked,
   rank: number,
   count: number,
-  longestBytes = 0,
+  maxElementBytes = 0,
 ): Value | null {
   let bytes = count * SORTED_ELEMENT_BYTES;
   for (let i = 0; i < count; i++) {
     source.seek(rank + i);
     bytes += source.end - source.start;
   }
-  if (!mayTake(client, bytes)) return null;
+  if (!mayAllocate(client, bytes)) return null;
   const set = new SortedSet(new DetachedValue(TypeCode.SortedSet, client.server.keyspace.limits));
-  set.fill(source, rank, count, longestBytes);
+  set.fill(source, rank, count, maxElementBytes);
   return set.value;
 }

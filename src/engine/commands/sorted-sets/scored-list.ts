@@ -9,15 +9,15 @@ import {
   copyBytes,
   equalBytes,
   NO_BYTES,
-} from '../../../base/resp/byte-ranges.js';
-import { LONGEST_INTEGER } from '../../../base/resp/number-bytes.js';
+} from '../../../base/resp/buffer-operations.js';
+import { MAX_INTEGER_LENGTH } from '../../../base/resp/number-bytes.js';
 
 /** Capacity for this many items is kept for the next command. */
 const KEPT_ITEMS = 2048;
 const CHUNK_BYTES = 32 * 1024;
 /** After this many changes of the source buffer, short members are copied, because the list of buffers is on V8's heap. */
-const MOST_SOURCES = 1024;
-const FEWEST_SLOTS = 128;
+const MAX_SOURCES = 1024;
+const MIN_SLOTS = 128;
 /** The merge sort leaves runs of up to this length to insertion. */
 const RUN_LENGTH = 10;
 /** The system backs only the pages that are used, so large growth steps save copies and cost no memory. */
@@ -32,7 +32,7 @@ interface Member {
 
 export class ScoredList {
   size = 0;
-  longestBytes = 0;
+  maxElementBytes = 0;
   /** The current member, and its item: the number of members that were added before it. */
   bytes = NO_BYTES;
   start = 0;
@@ -55,12 +55,12 @@ export class ScoredList {
   private slotCount = 0;
   private direction: 1 | -1 = 1;
   private comparesMembers = true;
-  private mostItems = 0;
+  private maxItems = 0;
 
   /** Empties the list, and releases all large buffers. */
   clear(): this {
     if (this.scores.length > KEPT_ITEMS) this.resize(KEPT_ITEMS, 0);
-    this.size = this.slotCount = this.longestBytes = this.chunkUsed = this.mostItems = 0;
+    this.size = this.slotCount = this.maxElementBytes = this.chunkUsed = this.maxItems = 0;
     if (this.sources.length > 0) this.sources = [];
     this.bytes = NO_BYTES;
     if (this.slots.length > 4 * KEPT_ITEMS) this.slots = new Int32Array(4 * KEPT_ITEMS);
@@ -68,8 +68,8 @@ export class ScoredList {
   }
 
   /** Announces the maximum size that the list can reach, so that it grows there in few steps. */
-  expect(mostItems: number): void {
-    this.mostItems = mostItems;
+  expect(maxItems: number): void {
+    this.maxItems = maxItems;
   }
 
   /** @param mayBeDigits the member comes from a set, whose handle may format an integer in a buffer that it reuses */
@@ -77,8 +77,8 @@ export class ScoredList {
     const item = this.size++;
     const length = end - start;
     if (item === this.scores.length)
-      this.resize(this.mostItems > item ? Math.min(GROWTH_FACTOR * item, this.mostItems) : 2 * item, item);
-    if (length <= LONGEST_INTEGER && (mayBeDigits || this.sources.length > MOST_SOURCES)) {
+      this.resize(this.maxItems > item ? Math.min(GROWTH_FACTOR * item, this.maxItems) : 2 * item, item);
+    if (length <= MAX_INTEGER_LENGTH && (mayBeDigits || this.sources.length > MAX_SOURCES)) {
       if (this.chunkUsed + length > CHUNK_BYTES) {
         this.chunk = allocateBytes(CHUNK_BYTES);
         this.chunkUsed = 0;
@@ -95,7 +95,7 @@ export class ScoredList {
     ranges[3 * item + 2] = start + length;
     this.scores[item] = score;
     this.order[item] = item;
-    if (length > this.longestBytes) this.longestBytes = length;
+    if (length > this.maxElementBytes) this.maxElementBytes = length;
   }
 
   /** Returns the item of a member that this method has added before. Otherwise it adds the member and returns -1. */
@@ -148,7 +148,7 @@ export class ScoredList {
 
   /** Prepares {@link findOrAdd} for a list of this many items. */
   reserveSlots(items: number): void {
-    let count = FEWEST_SLOTS;
+    let count = MIN_SLOTS;
     while (count < 2 * items) count *= 2;
     if (count <= this.slotCount) return;
     const old = this.slotCount === 0 ? null : this.slots.slice(0, 2 * this.slotCount);

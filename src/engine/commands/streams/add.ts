@@ -4,7 +4,7 @@ import { keyEvent } from '../../../data/keyspace/key-events.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { StreamId, WORD } from '../../../data/value-types/stream/stream-id.js';
-import { LARGEST_NODE_BYTES, type Stream } from '../../../data/value-types/stream/stream.js';
+import { MAX_NODE_BYTES, type Stream } from '../../../data/value-types/stream/stream.js';
 import { possibleEntriesRead } from '../../../data/value-types/stream/groups/reading-position.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
 import { integerAt } from '../arguments.js';
@@ -82,7 +82,7 @@ function xadd(client: Client, request: Request): void {
   const stream = writeAs(client, entry, STREAM);
   if (stream === null) return;
   if (!makesStream && !entry.exists) return client.reply.nullBulk();
-  if (idempotence.isWanted && idempotence.answersDuplicate(client, request, stream, first, form === 'next'))
+  if (idempotence.isWanted && idempotence.repliesToDuplicate(client, request, stream, first, form === 'next'))
     return;
   if (chooseId(client, stream, form)) add(client, request, entry, stream, first);
 }
@@ -90,8 +90,7 @@ function xadd(client: Client, request: Request): void {
 function add(client: Client, request: Request, entry: Entry, stream: Stream, first: number): void {
   let argumentBytes = 0;
   for (let i = first; i < request.count; i++) argumentBytes += request.lengthOf(i);
-  if (argumentBytes > LARGEST_NODE_BYTES)
-    return client.reply.error('ERR Elements are too large to be stored');
+  if (argumentBytes > MAX_NODE_BYTES) return client.reply.error('ERR Elements are too large to be stored');
   if (!entry.exists) stream.create();
   stream.append(id, request, first, argumentBytes);
   if (idempotence.isWanted) idempotence.record(request, stream, id);

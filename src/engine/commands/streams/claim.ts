@@ -43,7 +43,7 @@ export const claimCommands = [
 /** XAUTOCLAIM examines at most this many entries for each one of its COUNT. */
 const EXAMINATIONS_PER_CLAIM = 10;
 const DEFAULT_COUNT = 100;
-const HIGHEST_COUNT = 2 ** 63 / 16;
+const MAX_COUNT = 2 ** 63 / 16;
 
 const id = new StreamId();
 /** The options of the running XCLAIM. A negative `deliveryCount` stands for none. */
@@ -174,7 +174,7 @@ function xautoclaim(client: Client, request: Request): void {
   for (let i = 6; i < request.count; i++) {
     if (request.isWord(i, 'count') && i + 1 < request.count) {
       count = request.integer(++i);
-      if (!(count >= 1 && count <= HIGHEST_COUNT)) return reply.error('ERR COUNT must be > 0');
+      if (!(count >= 1 && count <= MAX_COUNT)) return reply.error('ERR COUNT must be > 0');
     } else if (request.isWord(i, 'justid')) justIds = true;
     else return reply.error(SYNTAX_ERROR);
   }

@@ -45,10 +45,12 @@ export function writeNew(
   const { cursor } = stream;
   const { pending, lastDeliveredId } = group;
   const claims = options.minIdleMs !== NONE;
-  const idle = claims ? idleEntries(stream, group, nowMs - options.minIdleMs, options.most) : NO_MARKS;
-  const most = options.most - idle.length / MARK_LENGTH;
+  const idle = claims ? idleEntries(stream, group, nowMs - options.minIdleMs, options.maxCount) : NO_MARKS;
+  const maxCount = options.maxCount - idle.length / MARK_LENGTH;
   const count =
-    most > 0 && start.set(lastDeliveredId).step(1) && cursor.seek(start) ? cursor.countTo(MAX_ID, most) : 0;
+    maxCount > 0 && start.set(lastDeliveredId).step(1) && cursor.seek(start)
+      ? cursor.countTo(MAX_ID, maxCount)
+      : 0;
   start.set(cursor.id);
   before.set(lastDeliveredId);
   reply.arrayHeader(idle.length / MARK_LENGTH + count);
@@ -81,12 +83,12 @@ export function writeNew(
 }
 
 /** Marks the entries that were delivered up to a time, the oldest first. */
-function idleEntries({ cursor }: Stream, { pending }: Group, latestMs: number, most: number): number[] {
+function idleEntries({ cursor }: Stream, { pending }: Group, latestMs: number, maxCount: number): number[] {
   const marks: number[] = [];
   const { current } = pending;
   for (let has = pending.oldest(); has && current.deliveredAtMs <= latestMs; has = pending.nextOldest()) {
     if (cursor.find(current.id, marks.length > 0)) cursor.mark(marks);
-    if (marks.length === most * MARK_LENGTH) break;
+    if (marks.length === maxCount * MARK_LENGTH) break;
   }
   return marks;
 }
@@ -98,12 +100,13 @@ export function writeHistory(
   { pending }: Group,
   consumer: Consumer,
   after: StreamId,
-  most: number,
+  maxCount: number,
 ): void {
   const { current } = pending;
   start.set(after).step(1);
   let count = 0;
-  for (let has = pending.seek(start, consumer); has && count < most; has = pending.next(consumer)) count++;
+  for (let has = pending.seek(start, consumer); has && count < maxCount; has = pending.next(consumer))
+    count++;
   reply.arrayHeader(count);
   let exists = false;
   for (pending.seek(start, consumer); count-- > 0; pending.next(consumer)) {

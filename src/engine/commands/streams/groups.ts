@@ -13,7 +13,7 @@ import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { writeHelp } from '../help.js';
 import { writeAs } from '../lookups.js';
-import { wrongSubcommandUse } from '../subcommand-use.js';
+import { subcommandError } from '../subcommand-error.js';
 import { idAt, parseEdge, refuse } from './ids.js';
 import { CONTAINER, describes } from './traits.js';
 
@@ -124,7 +124,7 @@ function readOptions(client: Client, request: Request, mayMakeStream: boolean): 
       if (Number.isNaN(count)) return false;
       if (count < -1) return refuse(client, 'ERR value for ENTRIESREAD must be positive or -1');
       options.entriesRead = count === -1 ? null : count;
-    } else return refuse(client, wrongSubcommandUse('xgroup', request.text(1)));
+    } else return refuse(client, subcommandError('xgroup', request.text(1)));
   }
   return true;
 }

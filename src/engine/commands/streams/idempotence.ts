@@ -1,14 +1,11 @@
 /** Idempotent producers: the options IDMP and IDMPAUTO of XADD, XCFGSET and XIDMPRECORD. */
 import { hashBytes } from '../../../data/keyspace/store/key-hash.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 import type { CommandWriter } from '../../../base/resp/command-writer.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
-import {
-  LONGEST_DURATION_SECONDS,
-  MOST_IDS_PER_PRODUCER,
-} from '../../../data/value-types/stream/producers.js';
+import { MAX_DURATION_SECONDS, MAX_IDS_PER_PRODUCER } from '../../../data/value-types/stream/producers.js';
 import { StreamId } from '../../../data/value-types/stream/stream-id.js';
 import type { Stream } from '../../../data/value-types/stream/stream.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
@@ -40,8 +37,8 @@ export const idempotenceCommands = [
 ];
 
 const LIMITS = [
-  { word: 'idmp-duration', name: 'IDMP-DURATION', highest: LONGEST_DURATION_SECONDS, unit: 'seconds' },
-  { word: 'idmp-maxsize', name: 'IDMP-MAXSIZE', highest: MOST_IDS_PER_PRODUCER, unit: 'entries' },
+  { word: 'idmp-duration', name: 'IDMP-DURATION', highest: MAX_DURATION_SECONDS, unit: 'seconds' },
+  { word: 'idmp-maxsize', name: 'IDMP-MAXSIZE', highest: MAX_IDS_PER_PRODUCER, unit: 'entries' },
 ];
 
 const CONTENT_ID_WORDS = 4;
@@ -95,7 +92,7 @@ class Idempotence {
    * sends a new entry with its id, and Redis sends a duplicate with `*`.
    * @param first the index of the first field
    */
-  answersDuplicate(
+  repliesToDuplicate(
     client: Client,
     request: Request,
     stream: Stream,

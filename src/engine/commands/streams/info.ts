@@ -1,5 +1,5 @@
 /** XINFO: describes a stream, its groups and their consumers. */
-import { withView } from '../../../base/resp/byte-ranges.js';
+import { withView } from '../../../base/resp/buffer-operations.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
@@ -14,12 +14,12 @@ import { commandsWith } from '../declaration.js';
 import { NO_SUCH_KEY } from '../error-texts.js';
 import { writeHelp } from '../help.js';
 import { readAs } from '../lookups.js';
-import { wrongSubcommandUse } from '../subcommand-use.js';
+import { subcommandError } from '../subcommand-error.js';
 import { groupOfSubcommand } from './groups.js';
 import { writeCounter, writeEntries, writeEntry, writeId } from './replies.js';
 import { CONTAINER, describes, VARIES } from './traits.js';
 
-const tells = commandsWith({
+const reports = commandsWith({
   group: 'stream',
   complexity: 'O(N) in the items shown',
   flags: ['readonly'],
@@ -31,7 +31,7 @@ export const infoCommand: CommandSpec = {
   name: 'xinfo',
   summary: 'Tells about streams, groups and consumers.',
   subcommands: [
-    tells(
+    reports(
       'stream key@0 [full-block{FULL [COUNT=count:integer]}]',
       -3,
       '5.0.0',
@@ -44,10 +44,10 @@ export const infoCommand: CommandSpec = {
         ],
       },
     ),
-    tells('groups key@0', 3, '5.0.0', 'Lists the consumer groups of a stream.', groupsInfo, {
+    reports('groups key@0', 3, '5.0.0', 'Lists the consumer groups of a stream.', groupsInfo, {
       changes: ['7.0.0 the fields `entries-read` and `lag`'],
     }),
-    tells('consumers key@0 group', 4, '5.0.0', 'Lists the consumers of a group.', consumersInfo, VARIES),
+    reports('consumers key@0 group', 4, '5.0.0', 'Lists the consumers of a group.', consumersInfo, VARIES),
     describes('help', 2, '5.0.0', 'Describes the subcommands.', help),
   ],
 };
@@ -105,7 +105,7 @@ function streamInfo(client: Client, request: Request): void {
   const isFull = request.count > 3;
   const hasCount = request.count === 6 && request.isWord(4, 'count');
   if (isFull && (!request.isWord(3, 'full') || (request.count !== 4 && !hasCount)))
-    return reply.error(wrongSubcommandUse('xinfo', request.text(1)));
+    return reply.error(subcommandError('xinfo', request.text(1)));
   const count = hasCount ? integerAt(client, request, 5) : DEFAULT_FULL_COUNT;
   if (Number.isNaN(count)) return;
   reply.mapHeader((isFull ? 9 : 10) + (stream.producers === null ? 0 : PRODUCER_FIELDS));
@@ -147,35 +147,35 @@ function writePosition(reply: ReplySink, stream: Stream, group: Group): void {
   numberField(reply, NAMES.lag, lagOf(stream, group));
 }
 
-function writeFull(reply: ReplySink, stream: Stream, most: number): void {
+function writeFull(reply: ReplySink, stream: Stream, maxCount: number): void {
   reply.bulkBuffer(NAMES.entries);
   stream.cursor.first();
-  writeEntries(reply, stream.cursor, Math.min(most, stream.size));
+  writeEntries(reply, stream.cursor, Math.min(maxCount, stream.size));
   reply.bulkBuffer(NAMES.groups);
   reply.arrayHeader(stream.groups.size);
   for (const group of stream.groups.inOrder()) {
     beginItem(reply, group.pending.releasedCount > 0 ? 8 : 7, group.name);
     writePosition(reply, stream, group);
-    writePending(reply, group, null, most);
+    writePending(reply, group, null, maxCount);
     reply.bulkBuffer(NAMES.consumers);
     reply.arrayHeader(group.consumers.size);
     for (const consumer of group.consumers.inOrder()) {
       beginItem(reply, 5, consumer.name);
       numberField(reply, NAMES['seen-time'], consumer.seenAtMs);
       numberField(reply, NAMES['active-time'], consumer.activeAtMs);
-      writePending(reply, group, consumer, most);
+      writePending(reply, group, consumer, maxCount);
     }
   }
 }
 
-function writePending(reply: ReplySink, { pending }: Group, of: Consumer | null, most: number): void {
+function writePending(reply: ReplySink, { pending }: Group, of: Consumer | null, maxCount: number): void {
   const size = of?.pendingCount ?? pending.size;
   numberField(reply, NAMES['pel-count'], size);
   if (of === null && pending.releasedCount > 0)
     numberField(reply, NAMES['nacked-count'], pending.releasedCount);
   reply.bulkBuffer(NAMES.pending);
-  reply.arrayHeader(Math.min(most, size));
-  for (let has = pending.seek(MIN_ID, of), left = most; has && left-- > 0; has = pending.next(of)) {
+  reply.arrayHeader(Math.min(maxCount, size));
+  for (let has = pending.seek(MIN_ID, of), left = maxCount; has && left-- > 0; has = pending.next(of)) {
     reply.arrayHeader(of === null ? 4 : 3);
     writeId(reply, pending.current.id);
     if (of === null) reply.bulk(pending.consumer?.name ?? '');

@@ -106,14 +106,14 @@ function xpending(client: Client, request: Request): void {
   const minIdleMs = first === 5 ? integerAt(client, request, 4) : 0;
   if (Number.isNaN(minIdleMs)) return;
   if (count < first + 3) return reply.error(SYNTAX_ERROR);
-  const most = integerAt(client, request, first + 2);
-  if (Number.isNaN(most) || !boundAt(client, request, first, id, 'start')) return;
+  const maxCount = integerAt(client, request, first + 2);
+  if (Number.isNaN(maxCount) || !boundAt(client, request, first, id, 'start')) return;
   if (!boundAt(client, request, first + 1, end, 'end')) return;
   const group = groupOfKey(client, request, readAs(client, request, 1, STREAM));
   if (group === undefined) return;
   const of = count > first + 3 ? group.consumers.at(request, first + 3) : null;
   if (of === undefined) reply.arrayHeader(0);
-  else writeDetails(client, group, of, minIdleMs, most);
+  else writeDetails(client, group, of, minIdleMs, maxCount);
 }
 
 /** Writes the number of pending entries, the lowest and highest id, and the number for each consumer. */
@@ -145,14 +145,14 @@ function writeDetails(
   { pending }: Group,
   of: Consumer | null,
   minIdleMs: number,
-  most: number,
+  maxCount: number,
 ): void {
   const { nowMs } = server.keyspace;
   const { current } = pending;
   let count = 0;
   for (
     let has = pending.seek(id, of);
-    has && count < most && current.id.compare(end) <= 0;
+    has && count < maxCount && current.id.compare(end) <= 0;
     has = pending.next(of)
   )
     if (minIdleMs === 0 || current.isIdle(nowMs, minIdleMs)) count++;

@@ -44,21 +44,21 @@ function range(client: Client, request: Request, isBackwards: boolean): void {
   const { reply } = client;
   if (!boundAt(client, request, isBackwards ? 3 : 2, start, 'start')) return;
   if (!boundAt(client, request, isBackwards ? 2 : 3, end, 'end')) return;
-  let most = Infinity;
+  let maxCount = Infinity;
   for (let i = 4; i < request.count; i += 2) {
     if (!request.isWord(i, 'count') || i + 1 === request.count) return reply.error(SYNTAX_ERROR);
-    most = integerAt(client, request, i + 1);
-    if (Number.isNaN(most)) return;
+    maxCount = integerAt(client, request, i + 1);
+    if (Number.isNaN(maxCount)) return;
   }
   const stream = readAs(client, request, 1, STREAM);
   if (stream === null) return;
-  if (most <= 0 && stream.exists) return reply.nullArray();
+  if (maxCount <= 0 && stream.exists) return reply.nullArray();
   const { cursor } = stream;
   const has = isBackwards ? cursor.seekBack(end) : cursor.seek(start);
   writeEntries(
     reply,
     cursor,
-    has ? cursor.countTo(isBackwards ? start : end, most, isBackwards) : 0,
+    has ? cursor.countTo(isBackwards ? start : end, maxCount, isBackwards) : 0,
     isBackwards,
   );
 }

@@ -10,7 +10,7 @@ export const NONE = -1;
 
 export class ReadOptions {
   /** COUNT: the maximum number of entries from each stream. */
-  most = Infinity;
+  maxCount = Infinity;
   /** BLOCK. */
   timeoutMs = NONE;
   /** CLAIM. */
@@ -24,14 +24,14 @@ export class ReadOptions {
 
   /** Returns false after an error reply. */
   read(client: Client, request: Request, forGroup: boolean): boolean {
-    this.most = Infinity;
+    this.maxCount = Infinity;
     this.timeoutMs = this.minIdleMs = this.group = NONE;
     this.noAck = false;
     let i = 1;
     while (i < request.count && !(request.isWord(i, 'streams') && i + 1 < request.count)) {
-      const taken = this.readOption(client, request, i, forGroup);
-      if (taken === false) return false;
-      i += taken;
+      const consumed = this.readOption(client, request, i, forGroup);
+      if (consumed === false) return false;
+      i += consumed;
     }
     if (i === request.count) return refuse(client, SYNTAX_ERROR);
     this.firstKey = i + 1;
@@ -51,7 +51,7 @@ export class ReadOptions {
     const left = request.count - 1 - index;
     if (left >= 1 && request.isWord(index, 'count')) {
       const count = integerAt(client, request, index + 1);
-      this.most = count > 0 ? count : Infinity;
+      this.maxCount = count > 0 ? count : Infinity;
       return !Number.isNaN(count) && 2;
     }
     if (left >= 1 && request.isWord(index, 'block')) {

@@ -73,7 +73,7 @@ function xread(client: Client, request: Request): void {
   for (let i = 0; i < sources.length; i++) {
     const { cursor } = sources[i].stream;
     if (beginSource(client, request, sources, i))
-      writeEntries(client.reply, cursor, cursor.countTo(MAX_ID, options.most));
+      writeEntries(client.reply, cursor, cursor.countTo(MAX_ID, options.maxCount));
   }
 }
 
@@ -98,7 +98,7 @@ function xreadgroup(client: Client, request: Request): void {
     const consumer = visitConsumer(entry, group, request, options.group + 1);
     entry.keyspace.dirty++;
     if (after.isMax) writeNew(client, entry, stream, group, consumer, options);
-    else writeHistory(client, stream, group, consumer, after, options.most);
+    else writeHistory(client, stream, group, consumer, after, options.maxCount);
   }
 }
 
@@ -206,8 +206,8 @@ function replyWithNull(client: Client): void {
 function withoutDollars(request: Request, sources: readonly Source[]): Request {
   const firstId = options.firstKey + options.keyCount;
   if (!sources.some((_, i) => request.is(firstId + i, '$'))) return request;
-  const words = request.texts();
+  const args = request.texts();
   return requestOf(
-    words.map((word, i) => (i >= firstId && word === '$' ? String(sources[i - firstId].after) : word)),
+    args.map((word, i) => (i >= firstId && word === '$' ? String(sources[i - firstId].after) : word)),
   );
 }

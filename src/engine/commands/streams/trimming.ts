@@ -18,7 +18,7 @@ export const TRIM_SYNTAX =
 /** Approximate trimming without LIMIT removes at most the entries of this many nodes. */
 const DEFAULT_LIMIT_NODES = 100;
 const DEFAULT_LIMIT = 10_000;
-const HIGHEST_DEFAULT_LIMIT = 1_000_000;
+const MAX_DEFAULT_LIMIT = 1_000_000;
 
 /** The result of {@link Trimming.readOption} after an error reply. */
 export const REFUSED = -1;
@@ -86,7 +86,7 @@ export class Trimming {
     if (client.isTrusted || !isApproximate || limit === 0) this.limit = Infinity;
     else if (limit === -1) {
       const byNodes = DEFAULT_LIMIT_NODES * client.server.keyspace.limits.streamNodeMaxEntries;
-      this.limit = byNodes <= 0 ? DEFAULT_LIMIT : Math.min(byNodes, HIGHEST_DEFAULT_LIMIT);
+      this.limit = byNodes <= 0 ? DEFAULT_LIMIT : Math.min(byNodes, MAX_DEFAULT_LIMIT);
     }
     return true;
   }

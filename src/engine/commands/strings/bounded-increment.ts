@@ -16,7 +16,7 @@ import { expireFormAt, expireTimeAt, PERSISTED, type ExpireForm } from '../expir
 import {
   addLongDoubles,
   formatLongDouble,
-  LONGEST_FLOAT,
+  MAX_FLOAT_LENGTH,
   parseLongDouble,
   type LongDouble,
 } from '../long-double.js';
@@ -52,13 +52,13 @@ interface Numbers<N> {
   readonly event: KeyEvent;
   readonly variant: StringVariant;
   /** The error for an invalid value, which also completes the errors for invalid arguments. */
-  readonly complaint: string;
+  readonly errorText: string;
   readonly valueError: string;
   readonly overflowError: string;
   readonly zero: N;
   readonly one: N;
-  readonly least: N;
-  readonly greatest: N;
+  readonly min: N;
+  readonly max: N;
   readonly at: (request: Request, index: number) => N | null;
   readonly of: (entry: Entry) => N | null;
   readonly add: (first: N, second: N) => N;
@@ -74,13 +74,13 @@ type Integer = number | bigint;
 const INTEGERS: Numbers<Integer> = {
   event: INCRBY,
   variant: StringVariant.AsGiven,
-  complaint: 'is not an integer or out of range',
+  errorText: 'is not an integer or out of range',
   valueError: NOT_AN_INTEGER,
   overflowError: 'ERR applied increment would overflow',
   zero: 0,
   one: 1,
-  least: INT64_MIN,
-  greatest: INT64_MAX,
+  min: INT64_MIN,
+  max: INT64_MAX,
   at: (request, index) =>
     Number.isNaN(request.safeInteger(index)) ? request.int64(index) : request.safeInteger(index),
   of: (entry) => (Number.isNaN(safeIntegerOf(entry)) ? int64Of(entry) : safeIntegerOf(entry)),
@@ -98,22 +98,22 @@ const INTEGERS: Numbers<Integer> = {
 
 type Finite = Exclude<LongDouble, 'infinite'>;
 
-const GREATEST_FLOAT: Finite = { mantissa: 2n ** 64n - 1n, exponent: 16320 };
+const MAX_FLOAT_VALUE: Finite = { mantissa: 2n ** 64n - 1n, exponent: 16320 };
 /** Stands for infinity, so that it can be compared. */
 const BEYOND_FLOATS: Finite = { mantissa: 1n, exponent: 16384 };
 
 const FLOATS: Numbers<Finite> = {
   event: INCRBYFLOAT,
   variant: StringVariant.Text,
-  complaint: 'is not a valid float',
+  errorText: 'is not a valid float',
   valueError: NOT_A_FLOAT,
   overflowError: 'ERR applied increment would be Infinity',
   zero: { mantissa: 0n, exponent: 0 },
   one: { mantissa: 1n, exponent: 0 },
-  least: negateFloat(GREATEST_FLOAT),
-  greatest: GREATEST_FLOAT,
+  min: negateFloat(MAX_FLOAT_VALUE),
+  max: MAX_FLOAT_VALUE,
   at: (request, index) => floatIn(request.text(index)),
-  of: (entry) => (entry.length > LONGEST_FLOAT ? null : floatIn(textOf(entry))),
+  of: (entry) => (entry.length > MAX_FLOAT_LENGTH ? null : floatIn(textOf(entry))),
   add(first, second) {
     const sum = addLongDoubles(first, second);
     return sum !== 'infinite' ? sum : infinity((isFiniteFloat(second) ? first : second).mantissa < 0n);
@@ -174,15 +174,15 @@ function parseOptions(request: Request): Options {
 function increment<N>(client: Client, request: Request, options: Options, numbers: Numbers<N>): void {
   const { reply } = client;
   const { stepAt, lowAt, highAt, form } = options;
-  const { isLess, isInRange, least, greatest, complaint } = numbers;
+  const { isLess, isInRange, min, max, errorText } = numbers;
   const step = stepAt === 0 ? numbers.one : numbers.at(request, stepAt);
-  if (step === null) return reply.error(`ERR Increment ${complaint}`);
+  if (step === null) return reply.error(`ERR Increment ${errorText}`);
   if (!isInRange(step)) return reply.error('ERR BYFLOAT increment cannot be Infinity');
   if (options.hasSyntaxError) return reply.error(SYNTAX_ERROR);
-  const low = lowAt === 0 ? least : numbers.at(request, lowAt);
-  if (low === null) return reply.error(`ERR LBOUND ${complaint}`);
-  const high = highAt === 0 ? greatest : numbers.at(request, highAt);
-  if (high === null) return reply.error(`ERR UBOUND ${complaint}`);
+  const low = lowAt === 0 ? min : numbers.at(request, lowAt);
+  if (low === null) return reply.error(`ERR LBOUND ${errorText}`);
+  const high = highAt === 0 ? max : numbers.at(request, highAt);
+  if (high === null) return reply.error(`ERR UBOUND ${errorText}`);
   if (lowAt + highAt !== 0 && isLess(high, low))
     return reply.error("ERR LBOUND can't be greater than UBOUND");
   if (options.keepsTime && form === null) return reply.error('ERR ENX flag requires an expiration');

@@ -8,7 +8,7 @@ import { STRING } from '../../../data/value-types/string/type.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { asType } from '../lookups.js';
-import { mayGrow } from '../memory-room.js';
+import { mayGrow } from '../memory-check.js';
 import { mayHaveLength } from '../value-length.js';
 
 const APPEND = keyEvent('String', 'append');

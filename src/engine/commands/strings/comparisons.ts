@@ -2,7 +2,7 @@
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { DELETED } from '../../../data/keyspace/key-events.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
-import { equalBytes } from '../../../base/resp/byte-ranges.js';
+import { equalBytes } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt } from '../../server/dispatch/command.js';

@@ -2,7 +2,7 @@
 import { keyEvent } from '../../../data/keyspace/key-events.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { INT64_MAX, INT64_MIN } from '../../../base/resp/numbers.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';

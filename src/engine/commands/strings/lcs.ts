@@ -4,14 +4,14 @@
  */
 import { TypeCode, type Value } from '../../../data/keyspace/value.js';
 import type { Request } from '../../../base/resp/request.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyRange } from '../../server/dispatch/command.js';
 import { textOf } from '../../../data/value-types/string/string.js';
 import { integerAt } from '../arguments.js';
 import { commandsWith } from '../declaration.js';
 import { SYNTAX_ERROR } from '../error-texts.js';
-import { mayTake } from '../memory-room.js';
+import { mayAllocate } from '../memory-check.js';
 
 export const lcsCommand = commandsWith({
   group: 'string',
@@ -36,7 +36,7 @@ interface LcsOptions {
   lengthOnly: boolean;
   indexes: boolean;
   withLengths: boolean;
-  shortestMatch: number;
+  minMatchLength: number;
 }
 
 /** A run of common bytes; both ends included. */
@@ -57,13 +57,13 @@ function lcs(client: Client, request: Request): void {
   if (options === null) return;
   if (options.lengthOnly && options.indexes)
     return reply.error('ERR If you want both the length and indexes, please just use IDX.');
-  if (Math.max(first.length, second.length) > LONGEST_STRING_BYTES)
+  if (Math.max(first.length, second.length) > MAX_STRING_BYTES)
     return reply.error('ERR String too long for LCS');
   const cells = (first.length + 1) * (second.length + 1);
   if (cells * 4 > client.server.config.values['proto-max-bulk-len'])
     return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
   // The memory for the table, a carry for each byte, and the text of the first string.
-  if (!mayTake(client, first.length * (4 * Math.ceil(second.length / 32) + 2))) return;
+  if (!mayAllocate(client, first.length * (4 * Math.ceil(second.length / 32) + 2))) return;
   const matches = matchesFromEnd(makeTable(first, second), first, second);
   const length = matches.reduce((sum, { aStart, aEnd }) => sum + aEnd - aStart + 1, 0);
   if (options.lengthOnly) return reply.integer(length);
@@ -75,7 +75,7 @@ function lcs(client: Client, request: Request): void {
 }
 
 function parseOptions(client: Client, request: Request): LcsOptions | null {
-  const options: LcsOptions = { lengthOnly: false, indexes: false, withLengths: false, shortestMatch: 0 };
+  const options: LcsOptions = { lengthOnly: false, indexes: false, withLengths: false, minMatchLength: 0 };
   for (let i = 3; i < request.count; i++) {
     if (request.isWord(i, 'idx')) {
       options.indexes = true;
@@ -84,8 +84,8 @@ function parseOptions(client: Client, request: Request): LcsOptions | null {
     } else if (request.isWord(i, 'withmatchlen')) {
       options.withLengths = true;
     } else if (request.isWord(i, 'minmatchlen') && i + 1 < request.count) {
-      options.shortestMatch = integerAt(client, request, ++i);
-      if (Number.isNaN(options.shortestMatch)) return null;
+      options.minMatchLength = integerAt(client, request, ++i);
+      if (Number.isNaN(options.minMatchLength)) return null;
     } else {
       client.reply.error(SYNTAX_ERROR);
       return null;
@@ -99,10 +99,10 @@ function parseOptions(client: Client, request: Request): LcsOptions | null {
  * of `b` there is a word for each byte of `a`.
  */
 function makeTable({ bytes, start, length }: Value, b: Value): Int32Array {
-  const words = length * Math.ceil(b.length / 32);
-  if (words === 0) return sharedTable;
-  const isShort = words <= sharedTable.length;
-  const table = isShort ? sharedTable : new Int32Array(words);
+  const args = length * Math.ceil(b.length / 32);
+  if (args === 0) return sharedTable;
+  const isShort = args <= sharedTable.length;
+  const table = isShort ? sharedTable : new Int32Array(args);
   const carries = isShort ? sharedCarries.fill(0, 0, length) : new Uint8Array(length);
   for (let from = b.start, word = 0; from < b.end; from += 32) {
     const to = Math.min(from + 32, b.end);
@@ -145,7 +145,7 @@ function matchesFromEnd(table: Int32Array, a: Value, b: Value): Match[] {
 
 function writeMatches(client: Client, matches: readonly Match[], length: number, options: LcsOptions): void {
   const { reply } = client;
-  const shown = matches.filter(({ aStart, aEnd }) => aEnd - aStart + 1 >= options.shortestMatch);
+  const shown = matches.filter(({ aStart, aEnd }) => aEnd - aStart + 1 >= options.minMatchLength);
   reply.mapHeader(2);
   reply.bulk('matches');
   reply.arrayHeader(shown.length);

@@ -2,7 +2,7 @@
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { EXPIRY_SET, keyEvent } from '../../../data/keyspace/key-events.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../../server/clients/client.js';
 import { keyAt, keyRange, type CommandHandler, type KeySpecFlag } from '../../server/dispatch/command.js';

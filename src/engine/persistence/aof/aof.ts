@@ -17,17 +17,17 @@ import type { Snapshots } from '../snapshots.js';
 import type { FileLocks } from '../file-locks.js';
 import type { TemporaryFiles } from '../temporary-files.js';
 import { UnloadedFiles } from '../unloaded-files.js';
-import { AppendLog, type OpenIncrement } from './append-log.js';
-import type { LogBacklog } from './log-backlog.js';
-import { LogDirectory } from './log-directory.js';
-import { LogLoad, type LogEnding, type LogLoadResult } from './log-load.js';
-import { openLogAtStart, readLogAtStart } from './log-opening.js';
+import { AofAppender, type OpenIncrement } from './aof-appender.js';
+import type { AofBacklog } from './aof-backlog.js';
+import { AofDirectory } from './aof-directory.js';
+import { AofLoad, type AofEnding, type AofLoadResult } from './aof-load.js';
+import { openAofAtStart, readAofAtStart } from './aof-startup.js';
 import { isEmptyManifest, ManifestError } from './manifest.js';
 import { namesPosition, needsConversion, type ReceivedSnapshot } from './received-base.js';
-import { LogRecovery } from './recovery/log-recovery.js';
+import { AofRecovery } from './recovery/aof-recovery.js';
 import type { RewriteMode } from './rewrite.js';
-import { Rewrites, type RewrittenLog } from './rewrites.js';
-import { EMPTY_LOG, type LogEnd } from './position-marks.js';
+import { RewriteScheduler, type RewrittenAof } from './rewrite-scheduler.js';
+import { EMPTY_AOF, type AofEnd } from './position-marks.js';
 import { WatermarkRecorder } from './watermark-recorder.js';
 
 /** `starting`: the AOF was switched on, and its first base is not complete. */
@@ -39,17 +39,17 @@ const EDITED =
 
 const FIRST_BASE_PAUSE = 'writing the first base';
 
-export class Aof implements RewrittenLog {
+export class Aof implements RewrittenAof {
   /** Called when more of the AOF is durable (WAITAOF waits for that). */
   readonly durableListeners: (() => void)[] = [];
   /** Called when an AOF that accepts commands opens, and when it closes. */
   readonly openListeners: (() => void)[] = [];
-  readonly rewrites: Rewrites;
-  readonly directory: LogDirectory;
+  readonly rewrites: RewriteScheduler;
+  readonly directory: AofDirectory;
   readonly unloaded: UnloadedFiles;
   readonly watermark: WatermarkRecorder;
   /** Set by replication. */
-  backlog: LogBacklog | null = null;
+  backlog: AofBacklog | null = null;
   baseBytes = 0;
   /** Whether the server has started without an AOF on its disk. */
   isNew = false;
@@ -58,13 +58,13 @@ export class Aof implements RewrittenLog {
   /** Whether the dataset got commands from after {@link lastLoadedPosition}. */
   isLoadedAhead = false;
   /** Null if no AOF was loaded at the start. */
-  loadedEnding: LogEnding | null = null;
+  loadedEnding: AofEnding | null = null;
   private state: State = 'off';
   /** Whether the AOF is being written from the snapshot that the server loaded at its start. */
   private isFromSnapshot = false;
   /** Whether the AOF is being rewritten from memory, because an fsync of the former one has failed. */
   private isReplacing = false;
-  private log: AppendLog | null = null;
+  private log: AofAppender | null = null;
   private closingLogs = 0;
   /** Size in bytes of the files that are no longer appended to. */
   private otherBytes = 0;
@@ -85,7 +85,7 @@ export class Aof implements RewrittenLog {
    * shutdown.
    */
   private readonly stalled: Gate = {
-    rank: GateRank.StalledLog,
+    rank: GateRank.StalledFsync,
     refusal: (_client, command) =>
       command.name === 'ping' ? 'MISCONF An fsync of the AOF file does not end' : null,
   };
@@ -98,18 +98,18 @@ export class Aof implements RewrittenLog {
     locks: FileLocks,
   ) {
     const { config, platform } = server;
-    this.directory = new LogDirectory(config, platform.disk, temporaries, locks);
-    this.directory.isOwn = config.values.appendonly;
+    this.directory = new AofDirectory(config, platform.disk, temporaries, locks);
+    this.directory.mayReplaceFiles = config.values.appendonly;
     this.unloaded = new UnloadedFiles(server, this.directory);
-    this.directory.beforeReplacingEarlier = () => this.unloaded.keepLog();
-    this.rewrites = new Rewrites(server, snapshots, this.directory, this);
+    this.directory.beforeReplacingEarlier = () => this.unloaded.setAsideAof();
+    this.rewrites = new RewriteScheduler(server, snapshots, this.directory, this);
     this.watermark = new WatermarkRecorder(server, this.directory, () => this.rewrites.schedule());
     this.durableListeners.push(() => this.updateWatermark());
     if (config.values.appendonly) server.persistenceStatus.aofEnabled = true;
     server.beforeReplies.add(BeforeRepliesRank.AppendOnlyLog, () => this.log?.beforeReplies());
     server.cronTasks.push(() => this.cron());
-    server.logStall.listeners.push(() => {
-      if (server.logStall.isStalled && !server.heldReplies.awaitsLog) server.gates.add(this.stalled);
+    server.fsyncStall.listeners.push(() => {
+      if (server.fsyncStall.isStalled && !server.heldReplies.awaitsAof) server.gates.add(this.stalled);
       else server.gates.remove(this.stalled);
     });
     server.divergenceListeners.push(() => {
@@ -127,14 +127,14 @@ export class Aof implements RewrittenLog {
           locks.tryAcquire('appenddirname') ??
             (this.turnOn() ? null : 'Unable to turn on AOF. Check server logs.'),
         );
-      if (!locks.isHeldByOther('appenddirname')) this.unloaded.noteLogUnused();
+      if (!locks.isHeldByOther('appenddirname')) this.unloaded.markAofUnused();
       done(this.turnOff());
     });
     config.applyWith(
       ['aof-disable-auto-gc'],
       (_names, done) => this.directory.deleteHistory(() => done(null)),
       {
-        takesTime: true,
+        isAsync: true,
       },
     );
   }
@@ -171,22 +171,22 @@ export class Aof implements RewrittenLog {
 
   /** The replication offset up to which a restart without a reboot would load the AOF; 0 if that is not certain. */
   get writtenOffset(): number {
-    return this.state === 'on' && this.log?.hasFailedToSync === false ? this.log.handedOverOffset : 0;
+    return this.state === 'on' && this.log?.hasFailedToSync === false ? this.log.osWrittenOffset : 0;
   }
 
   /** Whether a restart without a reboot would load every write from the end of its turn on. */
-  get isSound(): boolean {
+  get isReliable(): boolean {
     return this.state === 'on' && this.problem === null && this.log?.hasFailedToSync === false;
   }
 
   /** Whether loading the AOF would give the current dataset. */
   get hasDataset(): boolean {
-    return this.isSound && !this.lacksChanges;
+    return this.isReliable && !this.lacksChanges;
   }
 
   /** A start after a power failure would load at least this position; null if that is not certain. */
   get syncedMark(): StreamPosition | null {
-    return this.isSound ? (this.log?.syncedMark ?? null) : null;
+    return this.isReliable ? (this.log?.syncedMark ?? null) : null;
   }
 
   /** The directory of the AOF's files. */
@@ -202,7 +202,7 @@ export class Aof implements RewrittenLog {
   /** Makes all commands so far durable, whatever `appendfsync` says. No reply waits for that. Returns the position for {@link hasSynced}. */
   requestSync(): number {
     this.log?.requestSync();
-    return this.server.logPosition;
+    return this.server.aofPosition;
   }
 
   /** Records the replication position in the AOF now, because the position is about to become unknown. */
@@ -247,23 +247,23 @@ export class Aof implements RewrittenLog {
 
   /** Repairs what a crash has left. It precedes anything else that reads the files. @param done gets the problem, or null */
   recover(done: (problem: string | null) => void, onPossibleLoss = (): void => undefined): void {
-    new LogRecovery(this.server, this.directory, this.loading, onPossibleLoss).run(done);
+    new AofRecovery(this.server, this.directory, this.loading, onPossibleLoss).run(done);
   }
 
   private loadAndOpen(done: (problem: string | null, position: StreamPosition | null) => void): void {
     const startedAtMs = this.server.platform.clock.monotonicMs();
     try {
-      readLogAtStart(this.server, this.directory);
-      this.unloaded.keepSnapshot();
+      readAofAtStart(this.server, this.directory);
+      this.unloaded.setAsideSnapshot();
       this.isNew = isEmptyManifest(this.directory.manifest);
-      if (!this.unloaded.hasLog && this.server.administration === null) this.unloaded.keepLog();
+      if (!this.unloaded.hasAof && this.server.administration === null) this.unloaded.setAsideAof();
     } catch (error) {
       return done(error instanceof ManifestError ? error.report.join('\n') : systemErrorText(error), null);
     }
     this.load((result) => {
       if (result.kind === 'failed') return done(result.problem, null);
       const position = result.kind === 'loaded' ? result.position : null;
-      const end = result.kind === 'loaded' ? result.end : EMPTY_LOG;
+      const end = result.kind === 'loaded' ? result.end : EMPTY_AOF;
       if (result.kind === 'loaded') {
         this.lastLoadedPosition = result.lastPosition;
         this.isLoadedAhead = result.isAhead;
@@ -294,7 +294,7 @@ export class Aof implements RewrittenLog {
     server.log.notice('There is no AOF. Writing it from the loaded snapshot.');
     this.isFromSnapshot = true;
     // The files of an AOF whose manifest is missing may have later writes.
-    this.directory.isOwn = false;
+    this.directory.mayReplaceFiles = false;
     if (server.role === 'master') server.pause.begin(FIRST_BASE_PAUSE, Infinity, true);
     this.resume();
     if (this.state === 'off') this.endFromSnapshot();
@@ -351,7 +351,7 @@ export class Aof implements RewrittenLog {
   }
 
   /** Continues the closed AOF, which ends with a mark of the current dataset. After a failure it stays off. */
-  reopen(end: LogEnd, done: () => void): void {
+  reopen(end: AofEnd, done: () => void): void {
     this.openAtStart(end, (problem) => {
       if (problem !== null) this.server.log.warning(problem);
       done();
@@ -392,9 +392,9 @@ export class Aof implements RewrittenLog {
     // The first increment of an AOF enters the manifest together with its base.
     const sequence = this.directory.manifest.incrementSequence + (mode === 'begin' ? 1 : 0);
     const file = { handle, sequence, sizeBytes: 0, syncedBytes: 0 };
-    if (mode === 'begin') this.attach(file, { ...EMPTY_LOG, isMarked });
+    if (mode === 'begin') this.attach(file, { ...EMPTY_AOF, isMarked });
     else if (this.log?.switchTo(file, isMarked) !== true) return false;
-    this.noteIncrement(sequence);
+    this.recordIncrement(sequence);
     this.measure();
     return true;
   }
@@ -406,7 +406,7 @@ export class Aof implements RewrittenLog {
         this.complete();
       if (mode === 'begin' && this.state === 'on') {
         this.endFromSnapshot();
-        this.unloaded.noteLogUsed();
+        this.unloaded.markAofUsed();
       }
       this.baseBytes = this.sizeBytes;
       this.lacksChanges &&= this.server.persistenceStatus.aofRewriteScheduled;
@@ -432,7 +432,7 @@ export class Aof implements RewrittenLog {
     this.isReplacing = false;
     this.setProblem(null);
     server.log.warning('The AOF has been replaced. The server can write again.');
-    directory.forgetCrash((error) => {
+    directory.removeCrashFiles((error) => {
       if (error !== null) server.log.warning(`Can't clean up ${directory.path}: ${systemErrorText(error)}`);
     });
   }
@@ -496,9 +496,9 @@ export class Aof implements RewrittenLog {
     return null;
   }
 
-  private attach(file: OpenIncrement, end: LogEnd): void {
+  private attach(file: OpenIncrement, end: AofEnd): void {
     const { server } = this;
-    const log = new AppendLog(
+    const log = new AofAppender(
       server,
       this.directory,
       file,
@@ -543,15 +543,15 @@ export class Aof implements RewrittenLog {
     });
   }
 
-  private load(done: (result: LogLoadResult) => void): void {
+  private load(done: (result: AofLoadResult) => void): void {
     const { server, loading, directory, snapshots } = this;
-    new LogLoad(
+    new AofLoad(
       {
         server,
         loading,
         directory,
         manifest: directory.manifest,
-        takeFunctions: (sources) => snapshots.takeFunctions(sources),
+        installFunctions: (sources) => snapshots.installFunctions(sources),
       },
       (result) => {
         server.persistenceStatus.dirtyAtLastSave = server.keyspace.dirty;
@@ -561,9 +561,9 @@ export class Aof implements RewrittenLog {
   }
 
   /** Opens the AOF at the start. Clients are not served meanwhile. */
-  private openAtStart(end: LogEnd, done: (problem: string | null) => void): void {
+  private openAtStart(end: AofEnd, done: (problem: string | null) => void): void {
     const { server, directory, snapshots } = this;
-    openLogAtStart(server, directory, snapshots, (problem, handle) => {
+    openAofAtStart(server, directory, snapshots, (problem, handle) => {
       if (handle === null) return done(problem);
       this.opened(handle, end);
       // The directory itself may be new.
@@ -571,14 +571,14 @@ export class Aof implements RewrittenLog {
     });
   }
 
-  private opened(handle: FileHandle, end: LogEnd): void {
+  private opened(handle: FileHandle, end: AofEnd): void {
     const { directory } = this;
     const { manifest } = directory;
     const current = manifest.increments.at(-1);
     const sizeBytes = current === undefined ? 0 : (directory.sizeOf(current.name) ?? 0);
     const sequence = current?.sequence ?? manifest.incrementSequence;
     this.attach({ handle, sequence, sizeBytes, syncedBytes: sizeBytes }, end);
-    this.noteIncrement(sequence);
+    this.recordIncrement(sequence);
     this.state = 'on';
     this.measure();
     this.baseBytes = manifest.base === null ? 0 : (directory.sizeOf(manifest.base.name) ?? 0);
@@ -586,7 +586,7 @@ export class Aof implements RewrittenLog {
     directory.deleteHistory(() => undefined);
   }
 
-  private noteIncrement(sequence: number): void {
+  private recordIncrement(sequence: number): void {
     this.backlog?.onIncrement(sequence);
     this.watermark.onIncrement(sequence);
   }

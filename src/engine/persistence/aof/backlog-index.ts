@@ -55,7 +55,7 @@ export class LoadedIndex {
   private hasEdits = false;
 
   /** Handles an annotation that is not a position mark. */
-  take(annotation: string): void {
+  onAnnotation(annotation: string): void {
     if (annotation.startsWith(EDITS_PREFIX)) {
       this.hasEdits = true;
       return;
@@ -72,7 +72,7 @@ export class LoadedIndex {
   }
 
   /** @param namesHistory the mark has a replication id. If it has no edits, its writer did not record the stream. */
-  takeMark(namesHistory: boolean): void {
+  onMark(namesHistory: boolean): void {
     if (namesHistory && !this.hasEdits) this.clear();
     this.hasEntries = this.hasEdits = false;
   }

@@ -14,7 +14,7 @@ import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import type { SnapshotReceiver, SnapshotWalk } from '../snapshot/snapshot-walk.js';
 import { timestampLine } from './command-buffer.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
-import { LONGEST_MARK_BYTES, termLine, writeMark } from './position-marks.js';
+import { MAX_MARK_BYTES, termLine, writeMark } from './position-marks.js';
 import { typeOf } from '../../../data/value-types/index.js';
 import { checksumLine } from './file-checksums.js';
 
@@ -59,7 +59,7 @@ export class CommandFrame implements FileFrame {
     if (position === null) return this.needsChecksum ? checksumLine(this.checksum) : NOTHING;
     const term = termLine(position, null);
     const checksum = extendChecksum(this.checksum, Buffer.from(term, 'latin1'));
-    const lines = Buffer.alloc(term.length + LONGEST_MARK_BYTES);
+    const lines = Buffer.alloc(term.length + MAX_MARK_BYTES);
     return lines.subarray(0, writeMark(lines, lines.write(term, 'latin1'), position, null, checksum));
   }
 }

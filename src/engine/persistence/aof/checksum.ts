@@ -3,15 +3,15 @@
  * more than the work. Checksums are signed 32-bit integers, which V8 need not allocate.
  */
 import { STAGE_BYTES, Word } from '../../../data/kernels/code/areas.js';
-import { SHORTEST_FOLDED_BYTES } from '../../../data/kernels/code/folding.js';
+import { MIN_FOLDED_BYTES } from '../../../data/kernels/code/folding.js';
 import { kernels, setWordOf, staged, wordOf, workspace } from '../../../data/kernels/workspace.js';
 import { crc32 } from '../../../base/platform/node/crc32.js';
-import { allocateBytes, viewOf } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, viewOf } from '../../../base/resp/buffer-operations.js';
 
 const POLYNOMIAL = 0xedb88320;
 /** Eight tables of 256 entries, for eight bytes at a time. */
 const TABLES = makeTables();
-const SHORTEST_FOR_ZLIB_BYTES = 512;
+const MIN_ZLIB_BYTES = 512;
 const HEXADECIMAL = '0123456789abcdef';
 const DIGITS = 8;
 const formatted = allocateBytes(DIGITS);
@@ -22,7 +22,7 @@ export const EMPTY_CHECKSUM = 0;
 export function extendChecksum(checksum: number, bytes: Buffer, start = 0, end = bytes.length): number {
   let crc = checksum;
   let from = start;
-  while (end - from >= SHORTEST_FOLDED_BYTES) {
+  while (end - from >= MIN_FOLDED_BYTES) {
     const length = Math.min(STAGE_BYTES, end - from);
     const at = staged(bytes, from, length);
     // The state of this CRC is the inverse of its result.
@@ -36,7 +36,7 @@ export function extendChecksum(checksum: number, bytes: Buffer, start = 0, end =
 
 function extendByTables(checksum: number, bytes: Buffer, start: number, end: number): number {
   const view = viewOf(bytes);
-  if (end - start >= SHORTEST_FOR_ZLIB_BYTES && crc32 !== undefined)
+  if (end - start >= MIN_ZLIB_BYTES && crc32 !== undefined)
     return crc32(new Uint8Array(view.buffer, view.byteOffset + start, end - start), checksum >>> 0) | 0;
   let crc = ~checksum;
   let at = start;

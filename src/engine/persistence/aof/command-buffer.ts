@@ -4,25 +4,25 @@
  */
 import type { FileHandle } from '../../../base/platform/platform.js';
 import { writeAllSync } from '../../../base/platform/write-all.js';
-import { allocateBytes, copyBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes } from '../../../base/resp/buffer-operations.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
 import type { HeldRange, SharedBuffer } from '../../../base/resp/shared-buffer.js';
-import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
 import { NO_DATABASE } from '../../server/dispatch/propagation.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 import type { PendingWrite } from './journal/records.js';
-import type { ByteRun, LogSection } from './log-backlog.js';
-import { LONGEST_MARK_BYTES, termLine, writeMark, type LogEnd } from './position-marks.js';
+import type { ByteRun, AofSection } from './aof-backlog.js';
+import { MAX_MARK_BYTES, termLine, writeMark, type AofEnd } from './position-marks.js';
 import { CHECKSUM_LINE_BYTES, writeChecksumLine } from './file-checksums.js';
 
 const INITIAL_BYTES = 64 * 1024;
-const LARGEST_KEPT_BYTES = 1024 * 1024;
+const MAX_KEPT_BYTES = 1024 * 1024;
 /**
  * A large buffer is kept for this many idle checks. Under heavy writes the buffer fills during each fsync, so it must outlast the second
  * between two fsyncs.
  */
-const MOST_IDLE_CHECKS = 15;
+const MAX_IDLE_CHECKS = 15;
 
 /** A large command that stays in its buffer until it is written. */
 interface HeldCommand extends HeldRange {
@@ -30,7 +30,7 @@ interface HeldCommand extends HeldRange {
   readonly at: number;
 }
 
-export class CommandBuffer implements LogSection, PendingWrite {
+export class CommandBuffer implements AofSection, PendingWrite {
   bytes = allocateBytes(INITIAL_BYTES);
   sectionStart = 0;
   /** The length of the buffer. Reading it from a Buffer takes longer. */
@@ -58,7 +58,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
   private checkedBytes = 0;
   private checkedHeld = 0;
 
-  constructor({ isMarked, checksum }: LogEnd) {
+  constructor({ isMarked, checksum }: AofEnd) {
     this.namesPosition = isMarked;
     this.checksum = this.startChecksum = checksum;
   }
@@ -131,7 +131,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
     const lines = annotations + termLine(position, this.lastMark);
     if (lines !== '') this.addLine(lines);
     this.updateChecksum();
-    this.reserve(LONGEST_MARK_BYTES);
+    this.reserve(MAX_MARK_BYTES);
     this.used = writeMark(this.bytes, this.used, position, this.lastMark, this.checksum);
     this.sectionStart = this.used;
     this.heldBeforeSection = this.held.length;
@@ -192,7 +192,7 @@ export class CommandBuffer implements LogSection, PendingWrite {
 
   /** Periodic work: releases a large buffer that is no longer needed. Releasing it after each use would leave much garbage. */
   shrink(): void {
-    if (++this.idleChecks > MOST_IDLE_CHECKS && this.used === 0 && this.capacity > LARGEST_KEPT_BYTES)
+    if (++this.idleChecks > MAX_IDLE_CHECKS && this.used === 0 && this.capacity > MAX_KEPT_BYTES)
       this.bytes = allocateBytes((this.capacity = INITIAL_BYTES));
   }
 
@@ -241,9 +241,9 @@ export class CommandBuffer implements LogSection, PendingWrite {
   private reserve(count: number): void {
     const needed = this.used + count;
     if (needed <= this.capacity) return;
-    const doubled = Math.min(this.capacity * 2, LONGEST_BUFFER_BYTES);
+    const doubled = Math.min(this.capacity * 2, MAX_BUFFER_BYTES);
     // The mark after a large command must not cause another copy.
-    const padded = Math.min(needed + INITIAL_BYTES, LONGEST_BUFFER_BYTES);
+    const padded = Math.min(needed + INITIAL_BYTES, MAX_BUFFER_BYTES);
     const larger = allocateBytes(Math.max(needed, padded, doubled));
     this.bytes.copy(larger, 0, 0, this.used);
     this.bytes = larger;

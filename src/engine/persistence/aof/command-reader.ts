@@ -4,10 +4,10 @@
  *
  * Memory grows with the bytes that were read, not with the length that a header announces.
  */
-import { allocateBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
-import { MOST_ARGUMENTS, Request } from '../../../base/resp/request.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_ARGUMENTS, Request } from '../../../base/resp/request.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { EMPTY_CHECKSUM, extendChecksum } from './checksum.js';
 
 /** The results of {@link CommandReader.next}. */
@@ -83,12 +83,12 @@ export class CommandReader {
   }
 
   /** Bytes from the start of the file to the end of the last complete item. */
-  get wholeBytes(): number {
+  get completeBytes(): number {
     return this.itemStart;
   }
 
   /** The checksum of the commands and annotations up to {@link completeBytes}. */
-  get wholeChecksum(): number {
+  get completeChecksum(): number {
     return this.checksumAt(this.itemStart);
   }
 
@@ -115,7 +115,7 @@ export class CommandReader {
     return {
       offset: this.offset,
       length: this.bulkLength,
-      checksum: this.wholeChecksum,
+      checksum: this.completeChecksum,
       before: this.partial.buffer.subarray(0, this.partial.length),
       rest: this.buffer.subarray(this.position, this.end),
     };
@@ -129,7 +129,7 @@ export class CommandReader {
   /** Adds a block, which may be reused afterwards. */
   feed(block: Buffer): void {
     if (this.end + block.length > this.buffer.length) {
-      this.itemChecksum = this.wholeChecksum;
+      this.itemChecksum = this.completeChecksum;
       this.checksumAt(this.offset);
       this.checked = 0;
       const left = this.end - this.position;
@@ -159,7 +159,7 @@ export class CommandReader {
       if (first === HASH) return this.readAnnotation();
       const count = this.readHeader(ASTERISK);
       if (typeof count !== 'number') return count;
-      if (count < 1 || count > MOST_ARGUMENTS) return this.fail(`Invalid number of arguments: ${count}`);
+      if (count < 1 || count > MAX_ARGUMENTS) return this.fail(`Invalid number of arguments: ${count}`);
       this.remaining = count;
       this.partial.clear().begin(count);
       this.bulkLength = -1;
@@ -168,7 +168,7 @@ export class CommandReader {
       if (this.bulkLength < 0) {
         const length = this.readHeader(DOLLAR);
         if (typeof length !== 'number') return length;
-        if (length < 0 || length > LONGEST_STRING_BYTES) {
+        if (length < 0 || length > MAX_STRING_BYTES) {
           return this.fail(`Expected to read string of ${length} bytes, which is not in the suitable range`);
         }
         this.bulkLength = length;

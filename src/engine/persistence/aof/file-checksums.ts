@@ -4,14 +4,14 @@
  *
  * The last one decides, because a deliberate edit is accepted by appending a correct checksum.
  */
-import { writeLatin1 } from '../../../base/resp/byte-ranges.js';
+import { writeLatin1 } from '../../../base/resp/buffer-operations.js';
 import { writeLineEnd } from '../../../base/resp/number-bytes.js';
 import { formatChecksum, writeChecksum } from './checksum.js';
 
 export const CHECKSUM_LINE_BYTES = 15;
 const PREFIX = '#CRC:';
 const WITH_CHECKSUM = /^#(?:CRC|REPL:(?:\+|\w{40}:)\d+:\d+):[0-9a-f]{8}$/;
-const LONGEST_LINE_BYTES = 128;
+const MAX_LINE_BYTES = 128;
 
 export interface ChecksumLine {
   readonly start: number;
@@ -37,9 +37,7 @@ export function hasChecksum(annotation: string, checksum: number): boolean {
 export function* checksumLinesIn(bytes: Buffer): Generator<ChecksumLine> {
   for (let at = bytes.indexOf('\n#'); at >= 0; at = bytes.indexOf('\n#', at + 1)) {
     const start = at + 1;
-    const [line] = bytes
-      .latin1Slice(start, Math.min(start + LONGEST_LINE_BYTES, bytes.length))
-      .split('\r', 1);
+    const [line] = bytes.latin1Slice(start, Math.min(start + MAX_LINE_BYTES, bytes.length)).split('\r', 1);
     if (WITH_CHECKSUM.test(line)) yield { start, checksum: Number.parseInt(line.slice(-8), 16) | 0 };
   }
 }
@@ -61,7 +59,7 @@ export class FileChecksums {
    * @param checksum that of the file before the annotation
    * @param end the length of the file after it
    */
-  take(annotation: string, checksum: number, end: number): void {
+  onAnnotation(annotation: string, checksum: number, end: number): void {
     if (hasChecksum(annotation, checksum)) {
       this.verifiedBytes = end;
       this.mismatchEnd = null;

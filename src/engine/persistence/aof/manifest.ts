@@ -5,10 +5,10 @@
  *
  * A manifest is immutable: each step makes a new one, which is valid when it is on disk.
  */
-import { quoteBytes, splitWords, toLowerAscii } from '../../../base/resp/ascii.js';
+import { quoteBytes, splitArgs, toLowerAscii } from '../../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../../base/resp/numbers.js';
 
-export interface LogFile {
+export interface AofFile {
   /** The file's name within the AOF's directory. */
   readonly name: string;
   readonly sequence: number;
@@ -16,13 +16,13 @@ export interface LogFile {
 
 export interface Manifest {
   /** The dataset at the last rewrite, or null when the AOF began empty. */
-  readonly base: LogFile | null;
+  readonly base: AofFile | null;
   /** The commands since then, in the order in which they are loaded. */
-  readonly increments: readonly LogFile[];
+  readonly increments: readonly AofFile[];
   /** Files that a rewrite has replaced and that are to be deleted when no replica needs them. */
-  readonly history: readonly LogFile[];
+  readonly history: readonly AofFile[];
   /** The files that a start must find before it can trust the end of the last increment (journal/journal.ts). */
-  readonly journal: readonly LogFile[];
+  readonly journal: readonly AofFile[];
   /** An operator has chosen to continue without the journal, and no server has started since. */
   readonly isJournalDiscarded: boolean;
   /** The highest sequence numbers so far. */
@@ -96,19 +96,19 @@ export function parseManifest(text: string): Manifest {
 }
 
 function withLine(manifest: Manifest, line: string, fail: (reason: string) => never): Manifest {
-  const words = splitWords(line);
+  const args = splitArgs(line);
   // Zeros from a bad sector can join two lines, and a file would be left out without an error.
-  if (words === null || line.includes('\0') || words.length < 6 || words.length % 2 !== 0) {
+  if (args === null || line.includes('\0') || args.length < 6 || args.length % 2 !== 0) {
     return fail('Invalid AOF manifest file format');
   }
   const fields = new Map<string, string>();
-  for (let i = 0; i < words.length; i += 2) fields.set(toLowerAscii(words[i]), words[i + 1]);
+  for (let i = 0; i < args.length; i += 2) fields.set(toLowerAscii(args[i]), args[i + 1]);
   const name = fields.get('file') ?? '';
   const sequence = parseSafeInteger(fields.get('seq') ?? '');
   const type = fields.get('type') ?? '';
   if (name.includes('/') || name.includes('\\')) return fail("File can't be a path, just a filename");
   if (name === '' || !(sequence > 0) || type === '') return fail('Invalid AOF manifest file format');
-  const file: LogFile = { name, sequence };
+  const file: AofFile = { name, sequence };
   switch (type) {
     case 'b':
       if (manifest.base !== null) return fail('Found duplicate base file information');
@@ -127,7 +127,7 @@ function withLine(manifest: Manifest, line: string, fail: (reason: string) => ne
 
 /** The text of a manifest. */
 export function formatManifest(manifest: Manifest): string {
-  const line = ({ name, sequence }: LogFile, type: string): string =>
+  const line = ({ name, sequence }: AofFile, type: string): string =>
     `file ${/^[!-~]+$/.test(name) && !/["'\\]/.test(name) ? name : quoteBytes(name)} seq ${sequence} type ${type}\n`;
   return [
     ...(manifest.base === null ? [] : [line(manifest.base, 'b')]),
@@ -139,7 +139,7 @@ export function formatManifest(manifest: Manifest): string {
 }
 
 /** The base and the increments, in the order in which they are loaded. */
-export function filesToLoad({ base, increments }: Manifest): readonly LogFile[] {
+export function filesToLoad({ base, increments }: Manifest): readonly AofFile[] {
   return base === null ? increments : [base, ...increments];
 }
 
@@ -148,13 +148,13 @@ export function isEmptyManifest(manifest: Manifest): boolean {
 }
 
 /** The base that the next rewrite writes. */
-export function nextBase(manifest: Manifest, baseName: string, format: 'rdb' | 'aof'): LogFile {
+export function nextBase(manifest: Manifest, baseName: string, format: 'rdb' | 'aof'): AofFile {
   const sequence = manifest.baseSequence + 1;
   return { name: `${baseName}.${sequence}.base.${format}`, sequence };
 }
 
 /** The increment that follows the last one. */
-export function nextIncrement(manifest: Manifest, baseName: string): LogFile {
+export function nextIncrement(manifest: Manifest, baseName: string): AofFile {
   const sequence = manifest.incrementSequence + 1;
   return { name: incrementName(baseName, sequence), sequence };
 }
@@ -164,7 +164,7 @@ export function incrementName(baseName: string, sequence: number): string {
 }
 
 /** Adds the file in which the AOF continues. */
-export function withIncrement(manifest: Manifest, file: LogFile): Manifest {
+export function withIncrement(manifest: Manifest, file: AofFile): Manifest {
   return {
     ...manifest,
     increments: [...manifest.increments, file],
@@ -176,7 +176,7 @@ export function withIncrement(manifest: Manifest, file: LogFile): Manifest {
  * Replaces the base by that of a rewrite. The replaced files become history.
  * @param kept how many of the last increments are not covered by the new base
  */
-export function withBase(manifest: Manifest, base: LogFile, kept: number): Manifest {
+export function withBase(manifest: Manifest, base: AofFile, kept: number): Manifest {
   const { increments } = manifest;
   const replaced = increments.slice(0, increments.length - kept);
   return {
@@ -209,6 +209,6 @@ export function mentionsJournal({ journal, isJournalDiscarded }: Manifest): bool
 }
 
 /** The path with which the names of the other files beside a manifest begin. */
-export function logPathPrefix(manifestPath: string): string {
+export function aofPathPrefix(manifestPath: string): string {
   return manifestPath.replace(/\.manifest$/, '');
 }

@@ -15,23 +15,23 @@
  * not the one at that position. A server that has loaded the edited file continues with the checksum of the file as it is, so its own marks
  * are valid again. The marks of older releases have no checksum.
  */
-import { writeLatin1 } from '../../../base/resp/byte-ranges.js';
+import { writeLatin1 } from '../../../base/resp/buffer-operations.js';
 import { integerLength, writeInteger, writeLineEnd } from '../../../base/resp/number-bytes.js';
 import { parseSafeInteger } from '../../../base/resp/numbers.js';
 import type { StreamPosition } from '../snapshot/snapshot-frame.js';
 import { LoadedIndex, type BacklogIndex } from './backlog-index.js';
 import { EMPTY_CHECKSUM, formatChecksum, writeChecksum } from './checksum.js';
 
-export const LONGEST_MARK_BYTES = 128;
+export const MAX_MARK_BYTES = 128;
 const PLUS = 43;
 const COLON = 58;
 const PREFIX = '#REPL:';
 const TERM_PREFIX = '#TERM:';
-const WHOLE = /^([0-9a-zA-Z]{40}):(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
+const FULL_MARK = /^([0-9a-zA-Z]{40}):(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
 const ADVANCE = /^\+(\d+):(\d+)(?::([0-9a-f]{8}))?$/;
 
 /** The facts about an AOF that its next mark depends on. */
-export interface LogEnd {
+export interface AofEnd {
   /** Whether the AOF names any position, in its base or in a later file. */
   readonly isMarked: boolean;
   /** The checksum of the file that is appended to. */
@@ -40,10 +40,10 @@ export interface LogEnd {
   readonly index: BacklogIndex | null;
 }
 
-export const EMPTY_LOG: LogEnd = { isMarked: false, checksum: EMPTY_CHECKSUM, index: null };
+export const EMPTY_AOF: AofEnd = { isMarked: false, checksum: EMPTY_CHECKSUM, index: null };
 
 /** Where another program has changed an AOF. */
-export type LogEdit = 'last file' | 'earlier file';
+export type AofEdit = 'last file' | 'earlier file';
 
 /** The line that goes before {@link writeMark}, with its line end; empty if there is none. */
 export function termLine(position: StreamPosition | null, last: StreamPosition | null): string {
@@ -90,7 +90,7 @@ export function isMark(annotation: string): boolean {
 /** NaN if the mark names no offset. */
 export function offsetOfMark(mark: string, lastOffset: number): number {
   const text = mark.slice(PREFIX.length);
-  return text[0] === '+' ? lastOffset + Number(ADVANCE.exec(text)?.[1]) : Number(WHOLE.exec(text)?.[2]);
+  return text[0] === '+' ? lastOffset + Number(ADVANCE.exec(text)?.[1]) : Number(FULL_MARK.exec(text)?.[2]);
 }
 
 export function isMarkWith(annotation: string, checksum: string): boolean {
@@ -104,7 +104,7 @@ export class LoadedPosition {
   /** Whether the AOF names any position. */
   isMarked = false;
   /** Null for an AOF that is as servers have written it. */
-  edit: LogEdit | null = null;
+  edit: AofEdit | null = null;
   /** Whether a command or a transaction after {@link latest} has been executed. A truncated one does not count. */
   isAhead = false;
   /** The last position before a `#REPL:none` mark. */
@@ -157,7 +157,7 @@ export class LoadedPosition {
   }
 
   /** Called when a command or a whole transaction has been executed. */
-  noteExecuted(): void {
+  recordExecuted(): void {
     this.isAhead = !this.isPresent;
   }
 
@@ -170,10 +170,10 @@ export class LoadedPosition {
    * Handles an annotation. Returns false if it is not a position mark.
    * @param checksum that of the file before the annotation
    */
-  take(annotation: string, checksum: number): boolean {
+  onAnnotation(annotation: string, checksum: number): boolean {
     if (annotation.startsWith(TERM_PREFIX)) this.nextTerm = annotation.slice(TERM_PREFIX.length);
     if (!isMark(annotation)) {
-      this.loadedIndex.take(annotation);
+      this.loadedIndex.onAnnotation(annotation);
       return false;
     }
     this.begin(this.read(annotation.slice(PREFIX.length), checksum));
@@ -188,11 +188,12 @@ export class LoadedPosition {
   }
 
   private read(text: string, checksum: number): StreamPosition | null {
-    const whole = WHOLE.exec(text);
-    const advance = whole === null ? ADVANCE.exec(text) : null;
-    this.loadedIndex.takeMark(whole !== null);
-    this.check(whole?.[4] ?? advance?.[3], checksum);
-    if (whole !== null) return position(whole[1], parseSafeInteger(whole[2]), whole[3], this.nextTerm);
+    const fullMark = FULL_MARK.exec(text);
+    const advance = fullMark === null ? ADVANCE.exec(text) : null;
+    this.loadedIndex.onMark(fullMark !== null);
+    this.check(fullMark?.[4] ?? advance?.[3], checksum);
+    if (fullMark !== null)
+      return position(fullMark[1], parseSafeInteger(fullMark[2]), fullMark[3], this.nextTerm);
     if (advance === null || this.last === null) return null;
     const { replid, offset, term } = this.last;
     return position(replid, offset + parseSafeInteger(advance[1]), advance[2], term);

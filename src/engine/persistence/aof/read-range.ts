@@ -9,7 +9,7 @@ export function readRange(
   disk: Disk,
   path: string,
   { start, end }: { readonly start: number; readonly end: number },
-  take: (block: Buffer) => void,
+  consumeBlock: (block: Buffer) => void,
   done: (error: Error | null) => void,
 ): void {
   disk.open(path, 'read', (openError, handle) => {
@@ -21,7 +21,7 @@ export function readRange(
       const onBlock = (error: Error | null, block: Buffer): void => {
         if (error !== null || block.length === 0) return finish(error);
         try {
-          take(block);
+          consumeBlock(block);
         } catch (thrown) {
           if (!isSystemError(thrown)) throw thrown;
           return finish(thrown);

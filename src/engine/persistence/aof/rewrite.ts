@@ -23,8 +23,8 @@ import { UnwritableData } from '../snapshot/version-choice.js';
 import type { Snapshots } from '../snapshots.js';
 import type { TemporaryFile } from '../temporary-files.js';
 import { CommandBase, CommandFrame } from './base-file.js';
-import type { LogDirectory } from './log-directory.js';
-import { nextBase, nextIncrement, withBase, withIncrement, type LogFile } from './manifest.js';
+import type { AofDirectory } from './aof-directory.js';
+import { nextBase, nextIncrement, withBase, withIncrement, type AofFile } from './manifest.js';
 
 /**
  * The effect of a rewrite on the AOF. `continue`: the AOF continues in another file. `begin`: the AOF was just switched on, and its first
@@ -60,7 +60,7 @@ export class Rewrite {
   constructor(
     private readonly server: Server,
     private readonly snapshots: Snapshots,
-    private readonly directory: LogDirectory,
+    private readonly directory: AofDirectory,
     private readonly mode: RewriteMode,
     private readonly owner: RewriteOwner,
     /** A snapshot received from the master, only in the mode `begin`. It is used before {@link begin} returns. */
@@ -247,7 +247,7 @@ export class Rewrite {
     else this.walk?.resume();
   }
 
-  private commit(base: LogFile): void {
+  private commit(base: AofFile): void {
     const { server, directory, owner, mode, firstIncrement } = this;
     this.state = 'committing';
     directory.update(

@@ -1,13 +1,13 @@
 /** Saves the incomplete end of an AOF before a start removes it. A corrupt length looks the same, and hides complete writes. */
 import type { Disk } from '../../../base/platform/platform.js';
 import type { TemporaryFile } from '../temporary-files.js';
-import type { LogDirectory } from './log-directory.js';
+import type { AofDirectory } from './aof-directory.js';
 import { readRange } from './read-range.js';
 
 /** @param done gets the path of the copy, or the system's error */
 export function saveEnd(
   disk: Disk,
-  directory: LogDirectory,
+  directory: AofDirectory,
   name: string,
   offset: number,
   done: (outcome: string | Error) => void,
@@ -20,8 +20,8 @@ export function saveEnd(
   } catch (error) {
     return done(error as Error);
   }
-  const take = (block: Buffer): void => copy.handle.writeSync(block);
-  readRange(disk, directory.pathOf(name), { start: offset, end: Infinity }, take, (copyError) => {
+  const consumeBlock = (block: Buffer): void => copy.handle.writeSync(block);
+  readRange(disk, directory.pathOf(name), { start: offset, end: Infinity }, consumeBlock, (copyError) => {
     let outcome = copyError ?? path;
     try {
       if (copyError === null) copy.publishSync(path);

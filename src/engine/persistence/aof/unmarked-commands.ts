@@ -7,7 +7,7 @@
 import type { Request } from '../../../base/resp/request.js';
 
 /** More than this cannot be an incomplete write, so another program has written to the AOF. */
-const LARGEST_WRITE_BYTES = 8 * 1024 * 1024;
+const MAX_WRITE_BYTES = 8 * 1024 * 1024;
 
 export interface LoggedCommand {
   readonly request: Request;
@@ -51,7 +51,7 @@ export class UnmarkedCommands {
     this.commands.push(command);
     if (command.request.isWord(0, 'multi')) this.isInTransaction = true;
     else if (command.request.isWord(0, 'exec')) this.isInTransaction = false;
-    if (command.start - this.start > LARGEST_WRITE_BYTES) this.release();
+    if (command.start - this.start > MAX_WRITE_BYTES) this.release();
   }
 
   /** Releases the waiting commands for execution. */

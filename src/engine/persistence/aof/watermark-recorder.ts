@@ -1,12 +1,12 @@
 /** Keeps the watermark of an open AOF current (watermark.ts). An idle AOF causes no work, although it gets position marks. */
 import { isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Server } from '../../server/server.js';
-import type { AppendLog } from './append-log.js';
-import type { LogDirectory } from './log-directory.js';
+import type { AofAppender } from './aof-appender.js';
+import type { AofDirectory } from './aof-directory.js';
 import type { AcknowledgedWrite, Watermark } from './watermark.js';
 
 /** The minimum interval between two updates, which bounds the cost under `appendfsync always`. */
-const SHORTEST_INTERVAL_MS = 50;
+const MIN_INTERVAL_MS = 50;
 const LF = 10;
 
 interface OpenIncrement {
@@ -34,7 +34,7 @@ export class WatermarkRecorder {
   /** @param onTruncated another process has truncated the open file */
   constructor(
     private readonly server: Server,
-    private readonly directory: LogDirectory,
+    private readonly directory: AofDirectory,
     private readonly onTruncated: () => void,
   ) {}
 
@@ -51,11 +51,11 @@ export class WatermarkRecorder {
   }
 
   /** Called after each fsync and periodically, while a restart would load this AOF. */
-  update(log: AppendLog): void {
+  update(log: AofAppender): void {
     const { server } = this;
     if (!usesWatermark(server)) return;
     const nowMs = server.platform.clock.monotonicMs();
-    if (nowMs - this.recordedAtMs < SHORTEST_INTERVAL_MS && !server.shutdown.isInProgress) return;
+    if (nowMs - this.recordedAtMs < MIN_INTERVAL_MS && !server.shutdown.isInProgress) return;
     const acknowledged = this.readAcknowledged() ?? this.acknowledged;
     const { syncedFileBytes, syncedPosition, lastCommandPosition } = log;
     this.isOutdated ||=
@@ -86,7 +86,7 @@ export class WatermarkRecorder {
       const knownBytes = this.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
       if (sequence !== current?.sequence)
         return { sequence, syncedBytes: Math.max(knownBytes, sizeBytes ?? 0) };
-      if (sizeBytes !== null && sizeBytes < syncedFileBytes) this.noteTruncated(current, name);
+      if (sizeBytes !== null && sizeBytes < syncedFileBytes) this.reportTruncated(current, name);
       else if (knownBytes > 0 && knownBytes < syncedFileBytes) this.probeForHole(current, name, knownBytes);
       return { sequence, syncedBytes: syncedFileBytes };
     });
@@ -112,12 +112,12 @@ export class WatermarkRecorder {
       handle?.seek(earlierBytes - 1);
       handle?.read(1, (error, bytes) => {
         handle.close(() => undefined);
-        if (error === null && bytes[0] !== LF) this.noteTruncated(increment, name);
+        if (error === null && bytes[0] !== LF) this.reportTruncated(increment, name);
       });
     });
   }
 
-  private noteTruncated(increment: OpenIncrement, name: string): void {
+  private reportTruncated(increment: OpenIncrement, name: string): void {
     if (increment !== this.current || increment.isTruncated) return;
     increment.isTruncated = true;
     this.server.log.warning(`Another process has truncated ${name}. Rewriting the AOF from memory.`);

@@ -7,11 +7,11 @@
  */
 import { dirname } from 'node:path';
 import * as v from 'valibot';
-import { count, parseJson, type Shaped } from '../../../base/platform/json-shapes.js';
+import { count, parseJson, type Shaped } from '../../../base/platform/json-schemas.js';
 import type { Disk, FileHandle, FileTimes } from '../../../base/platform/platform.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { EMPTY_CHECKSUM, extendChecksum, formatChecksum } from './checksum.js';
-import { isEmptyManifest, logPathPrefix, type LogFile, type Manifest } from './manifest.js';
+import { isEmptyManifest, aofPathPrefix, type AofFile, type Manifest } from './manifest.js';
 
 const LOST_WRITES = 'The AOF has lost synced writes';
 
@@ -53,7 +53,7 @@ export class WatermarkFile {
   ) {}
 
   get path(): string {
-    return `${logPathPrefix(this.manifestPath())}.watermark`;
+    return `${aofPathPrefix(this.manifestPath())}.watermark`;
   }
 
   /** Null if the file is missing, torn or from another directory. @throws the system's error */
@@ -142,7 +142,7 @@ export class WatermarkFile {
    * The reason why an increment must not be truncated to its valid bytes, as after a crash; null if the rest may never have been synced.
    * @throws the system's error
    */
-  objectionToCut({ name, sequence }: LogFile, validBytes: number): string | null {
+  truncationBlocker({ name, sequence }: AofFile, validBytes: number): string | null {
     const watermark = this.read();
     const syncedBytes = watermark?.increments.find((each) => each.sequence === sequence)?.syncedBytes ?? 0;
     if (validBytes >= syncedBytes || watermark?.isLossAccepted === true) return null;
@@ -157,12 +157,13 @@ export class WatermarkFile {
     if (file !== undefined && file !== this.fileId) return true;
     if (baseTimes === undefined || base?.sequence !== baseSequence) return false;
     const timesOf = (path: string): FileTimes | null => this.disk.timesSync?.(path) ?? null;
-    const [present, own] = [timesOf(this.pathOf(base.name)), timesOf(this.path)];
-    if (present === null || own === null || present.changedMs === baseTimes.changedMs) return false;
+    const [present, watermarkTimes] = [timesOf(this.pathOf(base.name)), timesOf(this.path)];
+    if (present === null || watermarkTimes === null || present.changedMs === baseTimes.changedMs)
+      return false;
     if (present.modifiedMs !== baseTimes.modifiedMs) return true;
     // A copy that keeps the times looks like a change of the owner. But an AOF that was truncated is younger than its watermark.
     return increments.every(
-      ({ name }) => (timesOf(this.pathOf(name))?.modifiedMs ?? Infinity) <= own.modifiedMs,
+      ({ name }) => (timesOf(this.pathOf(name))?.modifiedMs ?? Infinity) <= watermarkTimes.modifiedMs,
     );
   }
 

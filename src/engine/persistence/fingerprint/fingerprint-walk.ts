@@ -3,7 +3,7 @@
  * snapshot (snapshot/snapshot-walk.ts), so the two cannot run together. Keys that have expired count until they are deleted.
  */
 import type { Platform, Timer } from '../../../base/platform/platform.js';
-import { withView } from '../../../base/resp/byte-ranges.js';
+import { withView } from '../../../base/resp/buffer-operations.js';
 import { Entry } from '../../../data/keyspace/entry.js';
 import type { Keyspace, SnapshotObserver } from '../../../data/keyspace/keyspace.js';
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
@@ -142,12 +142,12 @@ export class FingerprintWalk implements SnapshotObserver {
     this.budgetBytes -= KEY_COST_BYTES + keyLength;
     hasher
       .reset()
-      .words(section.index, 0)
+      .args(section.index, 0)
       .range(keyBytes, keyStart, keyStart + keyLength)
       .finish();
     const bucket = fingerprint.bucketOf(hasher);
     const label = fingerprint.labelOf(bucket, hasher, section.index, entry);
-    hasher.words(entry.type, 0).number(this.expiryOf(entry));
+    hasher.args(entry.type, 0).number(this.expiryOf(entry));
     if (isLarge) {
       const value = entry.freeze();
       values.begin(value);
@@ -170,7 +170,7 @@ export class FingerprintWalk implements SnapshotObserver {
   private hashLibrary(source: string): void {
     const { fingerprint } = this;
     const [key] = source.split('\n', 1);
-    const hasher = this.values.hasher.reset().words(FUNCTIONS, 0).text(key).finish();
+    const hasher = this.values.hasher.reset().args(FUNCTIONS, 0).text(key).finish();
     const bucket = fingerprint.bucketOf(hasher);
     const label = fingerprint.labelOf(bucket, hasher, FUNCTIONS, { key });
     fingerprint.add(bucket, label, hasher.range(withView(Buffer.from(source, 'latin1')), 0, source.length));

@@ -7,8 +7,8 @@ import type { Hasher } from './hasher.js';
 export const BUCKET_BYTES = 8;
 /** Used instead of a database number: the "key" is a function library. */
 export const FUNCTIONS = -1;
-const MOST_LISTED_KEYS = 10_000;
-const LONGEST_NAME_BYTES = 256;
+const MAX_LISTED_KEYS = 10_000;
+const MAX_NAME_BYTES = 256;
 
 /** The id is a hash of the database and the whole name. The hash is that of the value and the expiry time. */
 export type ListedKey = readonly [id: string, database: number, name: string, hash: string];
@@ -44,7 +44,7 @@ export class Fingerprint {
   ): KeyLabel | null {
     if (this.isChosen[bucket] === 0) return null;
     const { key } = entry;
-    const name = key.length > LONGEST_NAME_BYTES ? `${key.slice(0, LONGEST_NAME_BYTES)}...` : key;
+    const name = key.length > MAX_NAME_BYTES ? `${key.slice(0, MAX_NAME_BYTES)}...` : key;
     return [keyHash.toString(), database, name];
   }
 
@@ -55,6 +55,6 @@ export class Fingerprint {
     view.setInt32(at, view.getInt32(at, true) + hash.high, true);
     view.setInt32(at + 4, view.getInt32(at + 4, true) + hash.low, true);
     if (label === null || this.listed === null) return;
-    if (this.listed.push([...label, hash.toString()]) > MOST_LISTED_KEYS) this.listed = null;
+    if (this.listed.push([...label, hash.toString()]) > MAX_LISTED_KEYS) this.listed = null;
   }
 }

@@ -2,7 +2,7 @@
  * A fast 64-bit hash that allocates nothing. It detects accidents, and does not resist an attacker.
  * Servers compare its results, so any change needs a new protocol version (replication/consistency/protocol.ts).
  */
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 
 const ODD_A = 0x9e3779b1 | 0;
 const ODD_B = 0x85ebca77 | 0;
@@ -18,7 +18,7 @@ export class Hasher {
     return this;
   }
 
-  words(first: number, second: number): this {
+  args(first: number, second: number): this {
     this.high = round(this.high, first);
     this.low = round(this.low ^ this.high, second);
     return this;
@@ -27,7 +27,7 @@ export class Hasher {
   number(value: number): this {
     // Adding 0 turns -0 into 0, as some encodings do.
     scratch.setFloat64(0, value + 0, true);
-    return this.words(scratch.getInt32(0, true), scratch.getInt32(4, true));
+    return this.args(scratch.getInt32(0, true), scratch.getInt32(4, true));
   }
 
   /** Adds the bytes and their length. */
@@ -53,8 +53,8 @@ export class Hasher {
   }
 
   text(text: string): this {
-    for (let i = 0; i < text.length; i++) this.words(text.charCodeAt(i), 0);
-    return this.words(text.length, 1);
+    for (let i = 0; i < text.length; i++) this.args(text.charCodeAt(i), 0);
+    return this.args(text.length, 1);
   }
 
   /** Spreads each input bit over both words, so that results can be summed. */

@@ -174,7 +174,7 @@ export class ValueHasher {
   }
 
   private addId({ msHigh, msLow, sequenceHigh, sequenceLow }: StreamId): void {
-    this.hasher.words(msHigh, msLow).words(sequenceHigh, sequenceLow);
+    this.hasher.args(msHigh, msLow).args(sequenceHigh, sequenceLow);
   }
 }
 

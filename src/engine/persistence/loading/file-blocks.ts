@@ -1,11 +1,11 @@
 /** Reads a file from its beginning in blocks. The system reads the next block while the owner works on the last one. */
 import type { FileHandle, Timers } from '../../../base/platform/platform.js';
-import { allocateBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { allocateBlock, freeBlock, usesRegions } from '../../../data/keyspace/store/blocks.js';
 import { CHUNK_BYTES } from '../../../data/keyspace/store/slab-memory.js';
 
 /** Limits `loading-process-events-interval-bytes`, so that other events do not wait longer than for one such block. */
-export const LARGEST_BLOCK_BYTES = 256 * 1024;
+export const MAX_BLOCK_BYTES = 256 * 1024;
 /** A file up to this size is not worth the memory of larger reads. */
 const SHORT_FILE_BYTES = 2 * CHUNK_BYTES;
 
@@ -32,7 +32,7 @@ export class FileBlocks {
     blockBytes: number,
     private readonly growsDataset = false,
   ) {
-    this.blockBytes = Math.min(blockBytes, LARGEST_BLOCK_BYTES);
+    this.blockBytes = Math.min(blockBytes, MAX_BLOCK_BYTES);
   }
 
   /** Calls back in a later turn. The block is valid until the next call, and is empty at the end of the file. */

@@ -2,7 +2,7 @@
 
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { RdbError } from '../../../data/rdb/errors.js';
-import { FileBlocks, LARGEST_BLOCK_BYTES } from './file-blocks.js';
+import { FileBlocks, MAX_BLOCK_BYTES } from './file-blocks.js';
 import type { KeyspaceLoader } from './keyspace-loader.js';
 
 export interface FileLoadOptions {
@@ -89,8 +89,8 @@ export class FileLoad {
 export function loadFileSync(platform: Platform, loader: KeyspaceLoader, path: string): void {
   const bytes = platform.disk.readFileSync(path);
   const { reader } = loader;
-  for (let at = 0; at < bytes.length && !reader.isComplete; at += LARGEST_BLOCK_BYTES) {
-    reader.push(bytes.subarray(at, at + LARGEST_BLOCK_BYTES));
+  for (let at = 0; at < bytes.length && !reader.isComplete; at += MAX_BLOCK_BYTES) {
+    reader.push(bytes.subarray(at, at + MAX_BLOCK_BYTES));
     while (reader.paused) {
       platform.processes.blockingSleep(loader.takeDelayMs());
       reader.resume();

@@ -16,7 +16,7 @@ import { quoteBytes } from '../../../base/resp/ascii.js';
 import { parseSafeInteger } from '../../../base/resp/numbers.js';
 import { markFor } from '../access-marks.js';
 import { RdbReader, type RdbEntry, type RdbSink } from '../rdb/reader.js';
-import { KeyDelay } from '../snapshot/delay.js';
+import { KeyDelay } from '../snapshot/key-delay.js';
 import {
   BY_REPLICA_FIELD,
   HISTORIES_FIELD,
@@ -146,7 +146,7 @@ export class KeyspaceLoader implements RdbSink {
   onEntry(read: RdbEntry): void {
     const { value, expireAtMs } = read;
     const { options, keyspace } = this;
-    this.waitIfAsked();
+    this.applyKeyDelay();
     if (
       expireAtMs !== -1 &&
       options.dropsExpired &&
@@ -156,7 +156,7 @@ export class KeyspaceLoader implements RdbSink {
       return this.dropExpired(read);
     const access = markFor(read, options.evictionPolicy, keyspace.accessMark, options.nowMs);
     const { bytes, start, end } = read.keyBytes;
-    if (BulkInsertion.takes(value) && !options.replacesExisting) {
+    if (BulkInsertion.accepts(value) && !options.replacesExisting) {
       this.insertion.add(bytes, start, end, value, expireAtMs, access, this.reader.offset);
       value.free();
     } else this.loadSingly(read, access);
@@ -212,7 +212,7 @@ export class KeyspaceLoader implements RdbSink {
     );
   }
 
-  private waitIfAsked(): void {
+  private applyKeyDelay(): void {
     if (!this.delay.isSet) return;
     this.delay.add();
     if (this.delay.isDue) this.reader.pause();

@@ -12,16 +12,16 @@ import {
 import { corrupt } from '../../../data/rdb/errors.js';
 import { DEFAULT_RDB_VERSION, FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
 import { RdbInput, UNDERFLOW } from '../../../data/rdb/input.js';
-import { SHORTEST_BORDER_BYTES } from '../../../data/rdb/listpack-size.js';
+import { MIN_BORDER_BYTES } from '../../../data/rdb/listpack-size.js';
 import { extensionOf, piecesOf, typeOf } from '../../../data/value-types/index.js';
 import { STREAM } from '../../../data/value-types/stream/type.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { RawEntry } from './entry-scanner.js';
 
 /** A server replies to nobody while it decodes a payload, so a larger value is sent as commands. */
-const LARGEST_PAYLOAD_BYTES = 16 * 1024 * 1024;
+const MAX_PAYLOAD_BYTES = 16 * 1024 * 1024;
 /** Streams have a higher limit, because commands lose the times of consumers. Servers accept arguments of 512 MB. */
-const LARGEST_STREAM_PAYLOAD_BYTES = 256 * 1024 * 1024;
+const MAX_STREAM_PAYLOAD_BYTES = 256 * 1024 * 1024;
 
 const input = new RdbInput();
 
@@ -78,13 +78,12 @@ export class Conversion {
   }
 
   /** Whether the bytes of the value can be the payload of RESTORE. */
-  isAcceptedAsItIs(entry: RawEntry): boolean {
+  isAcceptedAsIs(entry: RawEntry): boolean {
     const { type } = entry;
-    if (type === ValueTypeCode.String) return entry.stringBytes <= LONGEST_STRING_BYTES;
+    if (type === ValueTypeCode.String) return entry.stringBytes <= MAX_STRING_BYTES;
     if (isForeign(type)) return true;
     // Redis and Valkey abort on a listpack with the other form of back lengths, which only long elements have.
-    const mayHaveBorderElement =
-      type >= ValueTypeCode.Stream && entry.longestStringBytes >= SHORTEST_BORDER_BYTES;
+    const mayHaveBorderElement = type >= ValueTypeCode.Stream && entry.maxStringBytes >= MIN_BORDER_BYTES;
     if (mayHaveBorderElement || hasFieldExpiry(type) || isTooLarge(entry, this.maxPayloadBytes)) return false;
     return this.versions.includes(versionOf(entry));
   }
@@ -104,7 +103,7 @@ export class Conversion {
         isTooLarge(entry, this.maxPayloadBytes) ||
         extension === 'field-expiry' ||
         type.hasBorderElement(value);
-      const payload = needsCommands ? null : this.encoder.whole(value);
+      const payload = needsCommands ? null : this.encoder.complete(value);
       if (payload === null || payload.length > this.maxPayloadBytes) sink.onCommands(piecesOf(key, value));
       else sink.onPayload(payload);
     });
@@ -118,12 +117,9 @@ function hasFieldExpiry(type: ValueTypeCode): boolean {
   );
 }
 
-function isTooLarge(
-  { type, valueStart, end, longestStringBytes }: RawEntry,
-  maxPayloadBytes: number,
-): boolean {
+function isTooLarge({ type, valueStart, end, maxStringBytes }: RawEntry, maxPayloadBytes: number): boolean {
   if (1 + end - valueStart + FOOTER_BYTES > maxPayloadBytes) return true;
-  const sizeBytes = Math.max(end - valueStart, longestStringBytes);
-  if (sizeBytes <= LARGEST_PAYLOAD_BYTES) return false;
-  return STREAM.loaders[type] === undefined || sizeBytes > LARGEST_STREAM_PAYLOAD_BYTES;
+  const sizeBytes = Math.max(end - valueStart, maxStringBytes);
+  if (sizeBytes <= MAX_PAYLOAD_BYTES) return false;
+  return STREAM.loaders[type] === undefined || sizeBytes > MAX_STREAM_PAYLOAD_BYTES;
 }

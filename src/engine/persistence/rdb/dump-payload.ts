@@ -3,7 +3,7 @@
  * FUNCTION DUMP has function opcodes in place of the value.
  */
 
-import { LONGEST_STRING, WINDOW } from '../../../data/kernels/code/areas.js';
+import { MAX_STRING, WINDOW } from '../../../data/kernels/code/areas.js';
 import { payloadRoom, workspace } from '../../../data/kernels/workspace.js';
 import type { EncodingLimits } from '../../../data/keyspace/encoding-limits.js';
 import { DetachedValue, TypeCode, type Value } from '../../../data/keyspace/value.js';
@@ -15,7 +15,7 @@ import {
   versionFor,
   type Dialect,
 } from '../../../data/rdb/dialect.js';
-import { MalformedPart, NoRoomToExpand } from '../../../data/rdb/errors.js';
+import { MalformedPart, ExpansionOutOfMemory } from '../../../data/rdb/errors.js';
 import {
   DEFAULT_RDB_VERSION,
   FOOTER_BYTES,
@@ -25,10 +25,10 @@ import {
 import { RdbInput, UNDERFLOW } from '../../../data/rdb/input.js';
 import type { BackLengthForm } from '../../../data/rdb/listpack-size.js';
 import { RdbOutput } from '../../../data/rdb/output.js';
-import { copyBytes, viewOf, withView } from '../../../base/resp/byte-ranges.js';
+import { copyBytes, viewOf, withView } from '../../../base/resp/buffer-operations.js';
 import type { ReplySink } from '../../../base/resp/reply-sink.js';
-import { LONGEST_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
-import { extensionOf, loadWhole } from '../../../data/value-types/index.js';
+import { MAX_BUFFER_BYTES } from '../../../base/resp/string-limits.js';
+import { extensionOf, loadFast } from '../../../data/value-types/index.js';
 import type { Steps } from '../../../data/value-types/value-type.js';
 import { beginSupportedLoad } from './unsupported-types.js';
 import { beginValue, runToEnd } from './value-writing.js';
@@ -88,12 +88,12 @@ export class DumpEncoder {
   /** Encodes one large value. A payload is seldom larger than its value, and the system provides only the pages that are used. */
   static encodeLarge(options: DumpOptions, value: Value, dialect: Dialect): Buffer {
     const encoder = new DumpEncoder(options);
-    encoder.output.reserve(Math.min(value.sizeBytes, LONGEST_BUFFER_BYTES));
+    encoder.output.reserve(Math.min(value.sizeBytes, MAX_BUFFER_BYTES));
     const sizeBytes = encoder.prepare(value, dialect);
     return withView(encoder.output.collected.subarray(0, sizeBytes));
   }
 
-  whole(value: Value, dialect: Dialect = 'redis'): Buffer {
+  complete(value: Value, dialect: Dialect = 'redis'): Buffer {
     this.prepare(value, dialect);
     return this.output.take();
   }
@@ -172,7 +172,7 @@ export function decodePayloadIn(
   limits: EncodingLimits,
   verifyChecksum: boolean,
 ): DecodedDump<DetachedValue> {
-  if (bytes !== workspace && end - start <= LONGEST_STRING) {
+  if (bytes !== workspace && end - start <= MAX_STRING) {
     // In the workspace neither the checksum nor the value needs a separate copy.
     copyBytes(bytes, start, workspace, WINDOW, end - start);
     return decodePayloadIn(input, workspace, WINDOW, WINDOW + end - start, limits, verifyChecksum);
@@ -182,8 +182,8 @@ export function decodePayloadIn(
   input.version = viewOf(bytes).getUint16(end - FOOTER_BYTES, true);
   try {
     const type = input.valueType();
-    const whole = new DetachedValue(TypeCode.None, limits);
-    if (loadWhole(type, whole, input)) return { ok: true, content: whole };
+    const complete = new DetachedValue(TypeCode.None, limits);
+    if (loadFast(type, complete, input)) return { ok: true, content: complete };
     const { value, step } = beginSupportedLoad(type, input, limits);
     while (!step(input));
     return value.isEmptied ? badFormat(NO_CONTENT) : { ok: true, content: value };
@@ -231,7 +231,7 @@ export function decoding<T>(decode: () => T | null): DecodedDump<T> {
 
 function refusalOf(problem: unknown): DecodedDump<never> {
   if (problem === UNDERFLOW) return badFormat('The payload ends before its value does');
-  if (problem instanceof NoRoomToExpand)
+  if (problem instanceof ExpansionOutOfMemory)
     return { ok: false, problem: 'memory', reason: 'The value does not fit' };
   if (!(problem instanceof MalformedPart)) throw problem;
   return problem.code === 'corrupt'

@@ -8,7 +8,7 @@ import { ValueTypeCode } from '../../../data/rdb/format.js';
 import { RdbInput } from '../../../data/rdb/input.js';
 import { RdbOutput } from '../../../data/rdb/output.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import { templateLoaders } from '../../../data/value-types/hash/template-loaders.js';
 import { RdbReader, type RdbSink } from './reader.js';
 import { ValueExtent, withLoadedValue } from './value-extent.js';
@@ -69,7 +69,7 @@ export class EntryScanner {
     this.reader = new RdbReader(frame, {
       limits: DEFAULT_ENCODING_LIMITS,
       verifyChecksum,
-      takeEntry: (input, expiresAtMs) => this.readEntry(input, expiresAtMs),
+      readRawEntry: (input, expiresAtMs) => this.readEntry(input, expiresAtMs),
     });
   }
 

@@ -41,7 +41,7 @@ export class LargeDumpReader {
   }
 
   /** Reads a slice. Returns true when there is an outcome. */
-  readOn(): boolean {
+  readSlice(): boolean {
     if (this.decoded !== null) return true;
     if (this.summedBytes < this.payload.length) this.sumSlice();
     else this.buildSlice();

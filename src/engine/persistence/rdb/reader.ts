@@ -15,11 +15,11 @@ import { HashTemplates } from '../../../data/rdb/hash-templates.js';
 import { RdbInput, UNDERFLOW } from '../../../data/rdb/input.js';
 import { MAGIC_BYTES, parseMagic } from '../../../data/rdb/magic.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import { readModuleName, skipModuleValue } from './module-data.js';
 import { beginSupportedLoad } from './unsupported-types.js';
-import { loadWhole, type Load } from '../../../data/value-types/index.js';
+import { loadFast, type Load } from '../../../data/value-types/index.js';
 
 /** A key with its attributes in the snapshot. */
 export interface RdbEntry {
@@ -61,7 +61,7 @@ export interface RdbReaderOptions {
   /** The sink keeps no entry, and either moves each value into a key or frees it. The reader then need not copy them. */
   readonly lendsEntries?: boolean;
   /** Reads each entry from its type byte on, and the sink gets none. After UNDERFLOW it is called again with more bytes. */
-  readonly takeEntry?: (input: RdbInput, expireAtMs: number) => void;
+  readonly readRawEntry?: (input: RdbInput, expireAtMs: number) => void;
 }
 
 /** A reused entry, which creates the text of its key only on demand. */
@@ -115,15 +115,15 @@ export class RdbReader {
   private readonly entry: LentEntry;
   private readonly key: ByteRange;
   /** The value object for the next value that is read in one call. */
-  private wholeValue: DetachedValue;
+  private fastValue: DetachedValue;
   private type = ValueTypeCode.String;
   private load: Load | null = null;
 
   constructor(sink: RdbSink, options: RdbReaderOptions) {
     this.sink = sink;
     this.options = options;
-    this.wholeValue = new DetachedValue(TypeCode.None, options.limits);
-    this.entry = new LentEntry(this.wholeValue);
+    this.fastValue = new DetachedValue(TypeCode.None, options.limits);
+    this.entry = new LentEntry(this.fastValue);
     this.key = this.entry.keyBytes;
     this.input.lendsBytes = options.lendsEntries === true;
   }
@@ -154,7 +154,7 @@ export class RdbReader {
    */
   push(chunk: Buffer): void {
     const { input } = this;
-    if (this.options.takeEntry === undefined) {
+    if (this.options.readRawEntry === undefined) {
       input.appendInWorkspace(chunk);
       return this.run();
     }
@@ -235,7 +235,7 @@ export class RdbReader {
         this.state = 'opcode';
         return this.sink.onModuleAux(this.moduleName);
       case 'hash template':
-        if ((input.templates ??= new HashTemplates()).readOn(input)) this.state = 'opcode';
+        if ((input.templates ??= new HashTemplates()).readNext(input)) this.state = 'opcode';
         return;
       case 'checksum':
         return this.readChecksum();
@@ -255,8 +255,8 @@ export class RdbReader {
     }
     if (code >= FIRST_OPCODE) return this.readOpcode(code);
     input.rewind(input.mark - 1);
-    if (this.options.takeEntry !== undefined) {
-      this.options.takeEntry(input, this.entry.expireAtMs);
+    if (this.options.readRawEntry !== undefined) {
+      this.options.readRawEntry(input, this.entry.expireAtMs);
       this.entry.expireAtMs = -1;
       return;
     }
@@ -275,8 +275,8 @@ export class RdbReader {
   }
 
   private readValue(): void {
-    if (this.load === null && loadWhole(this.type, this.wholeValue, this.input))
-      this.finishEntry(this.wholeValue);
+    if (this.load === null && loadFast(this.type, this.fastValue, this.input))
+      this.finishEntry(this.fastValue);
     else this.readSteps();
   }
 
@@ -350,7 +350,7 @@ export class RdbReader {
     if (value.isEmptied) sink.onEmptyKey(entry.key);
     else if (this.input.lendsBytes) sink.onEntry(entry);
     else {
-      this.wholeValue = new DetachedValue(TypeCode.None, this.options.limits);
+      this.fastValue = new DetachedValue(TypeCode.None, this.options.limits);
       const { key, keyBytes, expireAtMs, idleSeconds, frequency } = entry;
       sink.onEntry({ key, keyBytes, value, expireAtMs, idleSeconds, frequency });
     }
@@ -398,10 +398,10 @@ export class RdbReader {
 
   private readSlotImport(): void {
     const { input } = this;
-    const words = [input.string()];
+    const fields = [input.string()];
     for (let ranges = input.lengthOf(); ranges > 0; ranges--)
-      words.push(`${input.lengthOf()}-${input.lengthOf()}`);
-    this.slotImports.push(words.join(' '));
+      fields.push(`${input.lengthOf()}-${input.lengthOf()}`);
+    this.slotImports.push(fields.join(' '));
     this.sink.onAux(VALKEY_IMPORT_FIELD, this.slotImports.join('\n'));
   }
 

@@ -33,7 +33,7 @@ export function withLoadedValue<Result>(
 /** Measures values. The fields describe the last measured value. */
 export class ValueExtent {
   /** The expanded length of the value's longest string, and of all its strings. */
-  longestStringBytes = 0;
+  maxStringBytes = 0;
   stringBytes = 0;
   /** The elements, pairs or nodes of a collection that is not one packed string. */
   itemCount = 0;
@@ -44,7 +44,7 @@ export class ValueExtent {
   /** Moves the input past the value. Throws as the input does. */
   measure(input: RdbInput, type: ValueTypeCode): void {
     this.input = input;
-    this.longestStringBytes = this.stringBytes = this.itemCount = 0;
+    this.maxStringBytes = this.stringBytes = this.itemCount = 0;
     switch (type) {
       case ValueTypeCode.String:
       case ValueTypeCode.HashZipmap:
@@ -88,7 +88,7 @@ export class ValueExtent {
         while (!skipModuleValue(input));
         return;
       default:
-        this.longestStringBytes = this.stringBytes = withLoadedValue(input, type, (value) => value.sizeBytes);
+        this.maxStringBytes = this.stringBytes = withLoadedValue(input, type, (value) => value.sizeBytes);
     }
   }
 
@@ -109,7 +109,7 @@ export class ValueExtent {
       return input.skip(1 << (first - StringEncoding.Int8));
     }
     this.stringBytes += length;
-    if (length > this.longestStringBytes) this.longestStringBytes = length;
+    if (length > this.maxStringBytes) this.maxStringBytes = length;
   }
 
   private numbers(count: number): void {

@@ -10,7 +10,7 @@ import type { Crc64 } from '../../../data/rdb/crc64.js';
 import { Opcode, type WritableRdbVersion } from '../../../data/rdb/format.js';
 import { magicOf } from '../../../data/rdb/magic.js';
 import type { RdbOutput } from '../../../data/rdb/output.js';
-import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes } from '../../../base/resp/buffer-operations.js';
 import { beginValue, type WrittenKey } from './value-writing.js';
 
 export class RdbWriter {

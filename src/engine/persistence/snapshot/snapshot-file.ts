@@ -14,8 +14,8 @@ import type { SnapshotReceiver, SnapshotWalk } from './snapshot-walk.js';
 export const SYNC_INTERVAL_BYTES = 8 * 1024 * 1024;
 
 export function syncWhileWriting(handle: FileHandle, callback: (error: Error | null) => void): void {
-  if (handle.syncAside === undefined) handle.sync(callback);
-  else handle.syncAside(callback);
+  if (handle.syncConcurrently === undefined) handle.sync(callback);
+  else handle.syncConcurrently(callback);
 }
 
 /**

@@ -31,7 +31,7 @@ import { needsSteps } from '../../../data/value-types/index.js';
 import type { Steps } from '../../../data/value-types/value-type.js';
 import { runToEnd } from '../rdb/value-writing.js';
 import { RdbWriter } from '../rdb/writer.js';
-import { KeyDelay } from './delay.js';
+import { KeyDelay } from './key-delay.js';
 
 /** Receives the body of a snapshot: the bytes between the header and the trailer of an RDB. */
 export interface SnapshotReceiver {

@@ -14,7 +14,7 @@ import type { BackLengthForm } from '../../../data/rdb/listpack-size.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { extensionOf } from '../../../data/value-types/index.js';
 
-const LONGEST_SHOWN_KEY = 128;
+const MAX_SHOWN_KEY_LENGTH = 128;
 
 /** A key whose value the classic format cannot hold. */
 export interface ExtendedKey {
@@ -62,7 +62,7 @@ export function versionOfKey(found: ExtendedKey, reader: Reader): WritableRdbVer
 
 /** The reason why a key is not written for a reader. */
 export function cannotHold({ databaseIndex, key, extension }: ExtendedKey, readerName: string): string {
-  const shown = quoteBytes(key.slice(0, LONGEST_SHOWN_KEY));
+  const shown = quoteBytes(key.slice(0, MAX_SHOWN_KEY_LENGTH));
   return `the key ${shown} of database ${databaseIndex} ${describeExtension(extension)}, which ${readerName} cannot hold`;
 }
 

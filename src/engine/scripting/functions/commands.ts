@@ -286,11 +286,11 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
   let sourceBytes = 0;
   const mayExpand = (bytes: number): boolean => {
     sourceBytes += bytes;
-    return client.isTrusted || process.take(SOURCE_COPIES * sourceBytes);
+    return client.isTrusted || process.tryAllocate(SOURCE_COPIES * sourceBytes);
   };
   const mayCompile = ({ length }: string): boolean =>
     client.isTrusted ||
-    process.take(
+    process.tryAllocate(
       Math.min(COMPILED_BYTES * length, process.scriptLimitBytes) + (SOURCE_COPIES - 2) * sourceBytes,
     );
   const sources = server.functionPayloads?.decode(request.text(2), mayExpand) ?? null;
@@ -313,7 +313,7 @@ function restore({ functions }: Scripting, client: Client, request: Request): vo
 
 function statistics(scripting: Scripting, { reply, server }: Client): void {
   const { running, functions } = scripting;
-  if (running?.parts.kind === 'eval') {
+  if (running?.options.kind === 'eval') {
     reply.error(server.suspension.busyText);
     return;
   }
@@ -323,7 +323,7 @@ function statistics(scripting: Scripting, { reply, server }: Client): void {
   else {
     reply.mapHeader(3);
     reply.bulk('name');
-    reply.bulk(running.parts.name);
+    reply.bulk(running.options.name);
     reply.bulk('command');
     const { args } = running;
     reply.arrayHeader(args.length);

@@ -10,8 +10,8 @@ import type { LuaValue } from '../lua/value.js';
 import type { ScriptEngine } from '../script-engine.js';
 import { argumentBytes } from '../result-writer.js';
 import { API_NAMES, fail, libraryWithoutCalls, type ScriptHost } from '../redis-api.js';
-import { LONGEST_SHEBANG_BYTES, parseFlag, ScriptFlags, type ScriptFlag } from '../script-flags.js';
-import { splitWords, toLowerAscii } from '../../../base/resp/ascii.js';
+import { MAX_SHEBANG_BYTES, parseFlag, ScriptFlags, type ScriptFlag } from '../script-flags.js';
+import { splitArgs, toLowerAscii } from '../../../base/resp/ascii.js';
 
 export interface LibraryFunction {
   readonly name: string;
@@ -54,11 +54,11 @@ const LOAD_WORK = 12_000_000;
 export function readMetadata(source: string): Metadata {
   const end = source.indexOf('\n');
   if (!source.startsWith('#!')) return invalid('Missing library metadata');
-  const words = end === -1 || end > LONGEST_SHEBANG_BYTES ? null : splitWords(source.slice(0, end));
-  if (words === null || words.length === 0) return invalid('Invalid library metadata');
-  const engine = words[0].slice(2);
+  const args = end === -1 || end > MAX_SHEBANG_BYTES ? null : splitArgs(source.slice(0, end));
+  if (args === null || args.length === 0) return invalid('Invalid library metadata');
+  const engine = args[0].slice(2);
   let name: string | null = null;
-  for (const word of words.slice(1)) {
+  for (const word of args.slice(1)) {
     if (!toLowerAscii(word).startsWith('name=')) return invalid(`Invalid metadata value given: ${word}`);
     if (name !== null) return invalid('Invalid metadata value, name argument was given multiple times');
     name = word.slice('name='.length);

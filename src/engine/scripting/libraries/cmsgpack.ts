@@ -1,9 +1,9 @@
 /** `cmsgpack`: packs and unpacks MessagePack. */
-import { byteAt } from '../../../base/resp/byte-ranges.js';
+import { byteAt } from '../../../base/resp/buffer-operations.js';
 import { ByteOutput, outputBytes, outputView } from '../lua/byte-output.js';
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import { InPlaceFunction } from '../lua/function.js';
-import { addFunctions, checkString, MOST_RESULTS, optionalInteger } from '../lua/library/arguments.js';
+import { addFunctions, checkString, MAX_RESULTS, optionalInteger } from '../lua/library/arguments.js';
 import type { Machine } from '../lua/machine.js';
 import { STRING_BYTES, substring } from '../lua/strings.js';
 import { LuaTable } from '../lua/table.js';
@@ -46,7 +46,7 @@ function unpack(
   data: string,
   limit: number,
   offset: number,
-  tellsOffset: boolean,
+  returnsOffset: boolean,
 ): LuaValue[] {
   if (offset < 0 || limit < 0) {
     throw new LuaRuntimeError(`Invalid request to unpack with offset of ${offset} and limit of ${limit}.`);
@@ -57,13 +57,13 @@ function unpack(
   const unpacker = new Unpacker(machine, data, offset);
   const values: LuaValue[] = [];
   while (!unpacker.isAtEnd && (limit === UNPACK_ALL || values.length < limit)) {
-    if (values.push(unpacker.next()) > MOST_RESULTS) {
+    if (values.push(unpacker.next()) > MAX_RESULTS) {
       throw new LuaRuntimeError(
         'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)',
       );
     }
   }
-  if (!tellsOffset) return values;
+  if (!returnsOffset) return values;
   return [unpacker.isAtEnd ? -1 : unpacker.offset, ...values];
 }
 
@@ -165,7 +165,7 @@ class Unpacker {
   next(level = 0): LuaValue {
     if (level > 1000) throw new LuaRuntimeError('Bad data format in input.');
     this.machine.checkAllocations();
-    const code = byteAt(this.data, this.take(1));
+    const code = byteAt(this.data, this.consume(1));
     if (code <= 0x7f) return code;
     if (code >= 0xe0) return code - 0x100;
     if (code <= 0x8f) return this.map(code & 15, level);
@@ -221,7 +221,7 @@ class Unpacker {
   }
 
   private string(length: number): string {
-    const from = this.take(length);
+    const from = this.consume(length);
     this.machine.account(STRING_BYTES);
     return substring(this.machine, this.data, from, from + length);
   }
@@ -245,12 +245,12 @@ class Unpacker {
 
   /** Copies the next bytes to the start of the view. */
   private load(bytes: number): DataView {
-    const from = this.take(bytes);
+    const from = this.consume(bytes);
     for (let i = 0; i < bytes; i++) view.setUint8(i, byteAt(this.data, from + i));
     return view;
   }
 
-  private take(bytes: number): number {
+  private consume(bytes: number): number {
     const from = this.offset;
     if (from + bytes > this.end) throw new LuaRuntimeError('Missing bytes in input.');
     this.offset += bytes;

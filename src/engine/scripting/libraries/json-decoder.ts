@@ -1,8 +1,8 @@
 /** `cjson.decode`, with the error texts of the original library. */
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { scratchBytesOf, writeLatin1 } from '../../../base/resp/byte-ranges.js';
+import { scratchBytesOf, writeLatin1 } from '../../../base/resp/buffer-operations.js';
 import { doubleIn } from '../../../base/resp/number-bytes.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
 import { hexNumber } from '../lua/numbers.js';
@@ -17,7 +17,7 @@ const STRICT_NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?/y;
 const LAX_NUMBER =
   /-?(?:0[xX]([0-9a-fA-F]+)|inf(?:inity)?|nan|(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]+)?)/iy;
 const INVALID_NUMBER = /^(?:inf|nan)/i;
-const LONGEST_PLAIN_NUMBER = 20;
+const MAX_PLAIN_NUMBER_LENGTH = 20;
 /** Returned instead of a character after the end of the text. */
 const END = -1;
 /** The letters after a backslash, and the characters that they stand for. */
@@ -169,7 +169,7 @@ export class JsonDecoder {
     const point = this.digitsEnd(first);
     const end = point < this.end && bytes[point] === Json.Point ? this.digitsEnd(point + 1) : point;
     const isPlain = point === first + 1 || (point > first && bytes[first] !== Json.Zero);
-    if (!isPlain || end - position > LONGEST_PLAIN_NUMBER || (end < this.end && !endsValue(bytes[end])))
+    if (!isPlain || end - position > MAX_PLAIN_NUMBER_LENGTH || (end < this.end && !endsValue(bytes[end])))
       return this.matchNumber(expected);
     this.position = end;
     return doubleIn(bytes, position, end);

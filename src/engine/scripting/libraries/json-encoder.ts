@@ -1,6 +1,6 @@
 /** `cjson.encode`. */
-import { byteAt, writeLatin1 } from '../../../base/resp/byte-ranges.js';
-import { LONGEST_FORMATTED_DOUBLE, writeDouble } from '../../../base/resp/number-bytes.js';
+import { byteAt, writeLatin1 } from '../../../base/resp/buffer-operations.js';
+import { MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../../base/resp/number-bytes.js';
 import { ByteOutput, outputBytes } from '../lua/byte-output.js';
 import { LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
@@ -14,10 +14,10 @@ import { ARRAY_MARK, type JsonSettings } from './json-settings.js';
 const NEEDS_ESCAPE = /[\0-\x1f"\\/\x7f]/;
 /** For a longer string a search and a copy in C++ are faster than a loop. */
 const SHORT_STRING_BYTES = 48;
-const LONGEST_ESCAPE_BYTES = 6;
+const MAX_ESCAPE_BYTES = 6;
 /** Redis keeps an array index in an `int`, so a table with a larger key, such as a time in milliseconds, becomes an object. */
-const LARGEST_INDEX = 2 ** 31 - 1;
-const ESCAPED_AT_ONCE = 1024;
+const MAX_INDEX = 2 ** 31 - 1;
+const ESCAPE_BATCH_LENGTH = 1024;
 const SHORT_ESCAPES: Readonly<Record<string, string | undefined>> = {
   '\b': '\\b',
   '\t': '\\t',
@@ -64,13 +64,13 @@ export class JsonEncoder {
     output.addByte(Json.Quote);
     if (length > SHORT_STRING_BYTES && !NEEDS_ESCAPE.test(text)) output.add(text);
     else
-      for (let at = 0; at < length; at += ESCAPED_AT_ONCE)
-        this.escape(text, at, Math.min(length, at + ESCAPED_AT_ONCE));
+      for (let at = 0; at < length; at += ESCAPE_BATCH_LENGTH)
+        this.escape(text, at, Math.min(length, at + ESCAPE_BATCH_LENGTH));
     output.addByte(Json.Quote);
   }
 
   private escape(text: string, start: number, end: number): void {
-    let to = this.output.reserve((end - start) * LONGEST_ESCAPE_BYTES);
+    let to = this.output.reserve((end - start) * MAX_ESCAPE_BYTES);
     for (let at = start; at < end; at++) {
       const code = byteAt(text, at) & 0xff;
       const escape = ESCAPES[code];
@@ -84,7 +84,7 @@ export class JsonEncoder {
     const { output } = this;
     const { numberPrecision, encodesInvalidNumbers } = this.settings;
     if (isShortDecimal(value) && numberPrecision >= 14)
-      output.end = writeDouble(outputBytes, output.reserve(LONGEST_FORMATTED_DOUBLE), value);
+      output.end = writeDouble(outputBytes, output.reserve(MAX_FORMATTED_DOUBLE_LENGTH), value);
     else if (Number.isFinite(value) || encodesInvalidNumbers === true)
       output.add(formatGeneral(value, numberPrecision));
     else if (encodesInvalidNumbers === 'null') output.add('null');
@@ -111,7 +111,7 @@ export class JsonEncoder {
     let count = 0;
     for (let at = table.nextOccupied(0); at !== -1; at = table.nextOccupied(at + 1)) {
       const key = table.keyAt(at);
-      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1 || key > LARGEST_INDEX) return -1;
+      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1 || key > MAX_INDEX) return -1;
       max = Math.max(max, key);
       count++;
     }

@@ -1,5 +1,5 @@
 /** `struct`: packs numbers and strings in the layout of C structures. */
-import { byteAt } from '../../../base/resp/byte-ranges.js';
+import { byteAt } from '../../../base/resp/buffer-operations.js';
 import { ByteOutput } from '../lua/byte-output.js';
 import { BadArgument, LuaRuntimeError } from '../lua/error.js';
 import type { Machine } from '../lua/machine.js';
@@ -7,7 +7,7 @@ import {
   addFunctions,
   checkNumber,
   checkString,
-  MOST_RESULTS,
+  MAX_RESULTS,
   optionalInteger,
 } from '../lua/library/arguments.js';
 import { toInt64 } from '../lua/library/format.js';
@@ -184,7 +184,7 @@ function unpack(args: LuaValue[], machine: Machine): LuaValue[] {
   while (!reader.isAtEnd) {
     const item = reader.next();
     if (item === null) continue;
-    if (values.length >= MOST_RESULTS) throw new LuaRuntimeError('stack overflow (too many results)');
+    if (values.length >= MAX_RESULTS) throw new LuaRuntimeError('stack overflow (too many results)');
     position += reader.paddingBefore(item, position);
     let size = sizeOf(item);
     if (item.kind === 'characters' && item.bytes === 0) {

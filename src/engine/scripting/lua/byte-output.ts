@@ -1,7 +1,7 @@
 /** Builds a string of a script from single bytes and short pieces, without a string for each piece. */
-import { allocateBytes, viewOf, writeLatin1 } from '../../../base/resp/byte-ranges.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { allocateBytes, viewOf, writeLatin1 } from '../../../base/resp/buffer-operations.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { Machine } from './machine.js';
 
 const BUFFER_BYTES = 16 * 1024;
@@ -45,8 +45,8 @@ export class ByteOutput {
 
   /** @throws RangeError if the string exceeds the script's memory */
   private flush(tail: string): void {
-    const longestBytes = Math.min(this.machine.heap.limitBytes, LONGEST_STRING_BYTES);
-    if (this.length + tail.length > longestBytes) throw new RangeError('Invalid string length');
+    const maxBytes = Math.min(this.machine.heap.limitBytes, MAX_STRING_BYTES);
+    if (this.length + tail.length > maxBytes) throw new RangeError('Invalid string length');
     this.flushed += sliceBytes(outputBytes, 0, this.end) + tail;
     this.end = 0;
   }

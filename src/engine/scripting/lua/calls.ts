@@ -29,7 +29,7 @@ export function callWithList(machine: Machine, at: number, argumentCount: number
   const args = new Array<LuaValue>(argumentCount);
   for (let i = 0; i < argumentCount; i++) args[i] = stack[at + 1 + i];
   machine.invoke(target, args, { kind: 'registers', at, count: wanted });
-  machine.noteAllocations();
+  machine.yieldIfMeasurementDue();
 }
 
 /** Adds a frame for a Lua function whose arguments are on the stack from `base` on. */

@@ -10,7 +10,7 @@ import { LuaSyntaxError } from './error.js';
 import { ExpressionCompiler, nameOf } from './expression-compiler.js';
 import { Closure, type Prototype } from './function.js';
 import { Op } from './interpreter.js';
-import { shownChunk } from './lexer.js';
+import { chunkDisplayName } from './lexer.js';
 import { parse } from './parser.js';
 import { isStackOverflow } from './stack-overflow.js';
 import type { Assignable, Block, Expression, FunctionBody, LocalVariable, Statement } from './syntax.js';
@@ -18,7 +18,7 @@ import type { Assignable, Block, Expression, FunctionBody, LocalVariable, Statem
 /** The memory that a token takes while it is compiled, in the tree and as instructions. */
 const TOKEN_BYTES = 200;
 /** The instructions of more tokens could exceed V8's longest array. */
-const MOST_TOKENS = 2 ** 23;
+const MAX_TOKENS = 2 ** 23;
 
 /**
  * Compiles a chunk of source.
@@ -26,13 +26,13 @@ const MOST_TOKENS = 2 ** 23;
  * @throws LuaSyntaxError
  */
 export function compile(source: string, chunkName: string, limitBytes = Infinity): Prototype {
-  const mostTokens = Math.min(MOST_TOKENS, limitBytes / TOKEN_BYTES);
+  const maxTokens = Math.min(MAX_TOKENS, limitBytes / TOKEN_BYTES);
   try {
-    return new StatementCompiler(parse(source, chunkName, mostTokens), chunkName).compile([]);
+    return new StatementCompiler(parse(source, chunkName, maxTokens), chunkName).compile([]);
   } catch (error) {
     // The parser limits brackets, but not chains such as `a.b.c` and `f()()`.
     if (isStackOverflow(error))
-      throw new LuaSyntaxError(`${shownChunk(chunkName)}: chunk has too many syntax levels`);
+      throw new LuaSyntaxError(`${chunkDisplayName(chunkName)}: chunk has too many syntax levels`);
     throw error;
   }
 }

@@ -50,13 +50,13 @@ export interface ResultTarget {
 
 export const TO_CALLBACK: ResultTarget = { kind: 'callback', at: 0, count: -1 };
 
-const LARGEST_KEPT_STACK = 256;
-const EMPTY_STACK: LuaValue[] = [...new Array<undefined>(LARGEST_KEPT_STACK)];
+const MAX_KEPT_STACK_SLOTS = 256;
+const EMPTY_STACK: LuaValue[] = [...new Array<undefined>(MAX_KEPT_STACK_SLOTS)];
 /** The estimated memory of a value in a list of arguments. */
 export const VALUE_BYTES = 8;
 const COROUTINE_BYTES = 600;
 /** The estimated memory of a stack slot, with its share of the frames. */
-const STACK_PLACE_BYTES = 48;
+const STACK_SLOT_BYTES = 48;
 
 export class Coroutine {
   readonly typeName = 'thread';
@@ -75,8 +75,8 @@ export class Coroutine {
   }
 
   /** The estimated memory without that of the values. */
-  get ownBytes(): number {
-    let bytes = COROUTINE_BYTES + this.stack.length * STACK_PLACE_BYTES;
+  get overheadBytes(): number {
+    let bytes = COROUTINE_BYTES + this.stack.length * STACK_SLOT_BYTES;
     for (const frame of this.frames) bytes += (frame.isLua ? frame.varargs : frame.args).length * VALUE_BYTES;
     return bytes;
   }
@@ -86,7 +86,7 @@ export class Coroutine {
     const { stack } = this;
     while (stack.length < length) {
       stack.push(undefined);
-      this.heap.allocatedBytes += STACK_PLACE_BYTES;
+      this.heap.allocatedBytes += STACK_SLOT_BYTES;
     }
   }
 
@@ -94,6 +94,6 @@ export class Coroutine {
   clear(): void {
     const { stack, frames } = this;
     if (frames.length > 0) frames.length = 0;
-    this.stack = EMPTY_STACK.slice(0, stack.length > LARGEST_KEPT_STACK ? 0 : stack.length);
+    this.stack = EMPTY_STACK.slice(0, stack.length > MAX_KEPT_STACK_SLOTS ? 0 : stack.length);
   }
 }

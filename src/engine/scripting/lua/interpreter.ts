@@ -247,7 +247,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
           const from = base + a + 1;
           const to = b >= 0 ? from + b : frame.top;
           (stack[base + a] as LuaTable).setList(c, stack, from, to);
-          machine.noteAllocations();
+          machine.yieldIfMeasurementDue();
           break;
         }
         case Op.Add: {
@@ -445,7 +445,7 @@ export function execute(machine: Machine, thread: Coroutine): void {
             stack[at] = (target as InPlaceFunction).run(stack, at + 1, argumentCount, machine);
             for (let i = 1; i < c; i++) stack[at + i] = undefined;
             if (c < 0) frame.top = at + 1;
-            machine.noteAllocations();
+            machine.yieldIfMeasurementDue();
           } else {
             callWithList(machine, at, argumentCount, c);
             if (machine.hasSwitchedFrom(frame)) return;

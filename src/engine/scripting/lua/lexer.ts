@@ -76,7 +76,7 @@ const SIMPLE_ESCAPES: Readonly<Record<string, string | undefined>> = {
   v: '\v',
 };
 /** Error texts show at most this much of a chunk's name, because Lua has a small fixed buffer for it. */
-const SHOWN_CHUNK_LENGTH = 60;
+const MAX_CHUNK_NAME_LENGTH = 60;
 
 export class Lexer {
   kind: TokenKind = 'end-of-source';
@@ -138,19 +138,19 @@ export class Lexer {
 
   /** Refuses the source at the current token. */
   fail(reason: string): never {
-    this.failNear(reason, this.shownToken());
+    this.failNear(reason, this.tokenDisplayText());
   }
 
   /** Refuses the source without naming a token. */
   failWithoutToken(reason: string): never {
-    throw new LuaSyntaxError(`${shownChunk(this.chunkName)}:${this.line}: ${reason}`);
+    throw new LuaSyntaxError(`${chunkDisplayName(this.chunkName)}:${this.line}: ${reason}`);
   }
 
   private failNear(reason: string, token: string): never {
-    throw new LuaSyntaxError(`${shownChunk(this.chunkName)}:${this.line}: ${reason} near '${token}'`);
+    throw new LuaSyntaxError(`${chunkDisplayName(this.chunkName)}:${this.line}: ${reason} near '${token}'`);
   }
 
-  private shownToken(): string {
+  private tokenDisplayText(): string {
     switch (this.kind) {
       case 'name':
       case 'string':
@@ -159,13 +159,13 @@ export class Lexer {
       case 'end-of-source':
         return '<eof>';
       case 'other':
-        return this.shownByte();
+        return this.byteDisplayText();
       default:
         return this.kind;
     }
   }
 
-  private shownByte(): string {
+  private byteDisplayText(): string {
     const code = this.text.charCodeAt(0);
     return code < 32 ? `char(${code})` : this.text;
   }
@@ -342,9 +342,9 @@ function isDigit(character: string): boolean {
 }
 
 /** The name of a chunk in error texts: the name after `@` or `=`, otherwise the beginning of the source. */
-export function shownChunk(chunkName: string): string {
+export function chunkDisplayName(chunkName: string): string {
   if (chunkName.startsWith('@') || chunkName.startsWith('=')) return chunkName.slice(1);
   const line = chunkName.split('\n', 1)[0];
-  const isWhole = line.length === chunkName.length && line.length <= SHOWN_CHUNK_LENGTH - 17;
-  return isWhole ? `[string "${line}"]` : `[string "${line.slice(0, SHOWN_CHUNK_LENGTH - 17)}..."]`;
+  const isComplete = line.length === chunkName.length && line.length <= MAX_CHUNK_NAME_LENGTH - 17;
+  return isComplete ? `[string "${line}"]` : `[string "${line.slice(0, MAX_CHUNK_NAME_LENGTH - 17)}..."]`;
 }

@@ -21,13 +21,13 @@ import {
 } from './function.js';
 import type { Heap } from './heap.js';
 import { execute, INSTRUCTION_SIZE } from './interpreter.js';
-import { shownChunk } from './lexer.js';
+import { chunkDisplayName } from './lexer.js';
 import { metamethod, toNumber } from './operations.js';
 import { LuaTable } from './table.js';
 import { isTruthy, typeName, type LuaValue } from './value.js';
 
 const OUT_OF_MEMORY = 'not enough memory';
-const MOST_CALL_SITES = 0x3fff_ffff;
+const MAX_CALL_SITES = 0x3fff_ffff;
 const LOOP_VALUE_NAMES = ['initial value', 'limit', 'step'];
 
 export class Machine {
@@ -107,7 +107,7 @@ export class Machine {
 
   /** Call sites are numbered at their first use, so that those in use have consecutive numbers. */
   newCallSite(): number {
-    return (this.lastCallSite = (this.lastCallSite % MOST_CALL_SITES) + 1);
+    return (this.lastCallSite = (this.lastCallSite % MAX_CALL_SITES) + 1);
   }
 
   /** Counts one unit of work. Returns whether the slice is over. */
@@ -126,7 +126,7 @@ export class Machine {
   }
 
   /** Ends the slice if objects that count themselves, such as tables, have made a measurement due. */
-  noteAllocations(): void {
+  yieldIfMeasurementDue(): void {
     if (this.heap.needsMeasurement) this.budget = 0;
   }
 
@@ -390,7 +390,7 @@ export class Machine {
 function positionOf(frame: LuaFrame): SourcePosition {
   const { prototype } = frame.closure;
   const line = prototype.lines[Math.max(0, frame.pc / INSTRUCTION_SIZE - 1)];
-  return { source: shownChunk(prototype.chunkName), line };
+  return { source: chunkDisplayName(prototype.chunkName), line };
 }
 
 function positionPrefix({ source, line }: SourcePosition): string {

@@ -1,9 +1,9 @@
 /** Converts numbers to text and back as C's `%.14g` and `strtod` do, because Lua 5.1 uses these. */
-import { allocateBytes, byteAt } from '../../../base/resp/byte-ranges.js';
-import { LONGEST_FORMATTED_DOUBLE, writeDouble } from '../../../base/resp/number-bytes.js';
-import { sliceBytes } from '../../../base/resp/short-bytes.js';
+import { allocateBytes, byteAt } from '../../../base/resp/buffer-operations.js';
+import { MAX_FORMATTED_DOUBLE_LENGTH, writeDouble } from '../../../base/resp/number-bytes.js';
+import { sliceBytes } from '../../../base/resp/bytes-to-string.js';
 
-const formatted = allocateBytes(LONGEST_FORMATTED_DOUBLE);
+const formatted = allocateBytes(MAX_FORMATTED_DOUBLE_LENGTH);
 
 /** `%.{precision}g` of C, also for infinity and NaN. */
 export function formatGeneral(value: number, precision: number): string {
@@ -57,8 +57,8 @@ function tieToEven(rounded: string, value: number, decimals: number): string {
 }
 
 function bigFixed(value: number, digits: number): string {
-  const whole = BigInt(value).toString();
-  return digits === 0 ? whole : `${whole}.${'0'.repeat(digits)}`;
+  const integerPart = BigInt(value).toString();
+  return digits === 0 ? integerPart : `${integerPart}.${'0'.repeat(digits)}`;
 }
 
 /** An exponent as C writes it: a sign and at least two digits. */

@@ -37,8 +37,8 @@ const PRIORITY: Readonly<Partial<Record<TokenKind, readonly [number, number]>>> 
 const UNARY_PRIORITY = 8;
 
 /** Parses a chunk, which is a vararg function without parameters. @throws LuaSyntaxError */
-export function parse(source: string, chunkName: string, mostTokens: number): FunctionBody {
-  return new Parser(new Lexer(source, chunkName, mostTokens)).chunk();
+export function parse(source: string, chunkName: string, maxTokens: number): FunctionBody {
+  return new Parser(new Lexer(source, chunkName, maxTokens)).chunk();
 }
 
 class Parser {
@@ -221,7 +221,7 @@ class Parser {
       const key: Expression = { kind: 'constant', value: this.name() };
       target = { kind: 'index', object: target, key, line };
     }
-    this.scope.noteAssignment(target);
+    this.scope.recordAssignment(target);
     const body = this.functionBody(isMethod, line);
     return { kind: 'assign', targets: [target], values: [{ kind: 'function', body, line }], line };
   }
@@ -249,7 +249,7 @@ class Parser {
     for (;;) {
       if (!isAssignable(target)) this.lexer.fail('syntax error');
       targets.push(target);
-      this.scope.noteAssignment(target);
+      this.scope.recordAssignment(target);
       if (!this.accept(',')) break;
       target = this.suffixedExpression();
     }
@@ -397,7 +397,7 @@ class Parser {
       args = this.isAt(')') ? [] : this.expressionList();
       this.expectMatch(')', '(', line);
     } else this.lexer.fail('function arguments expected');
-    if (method === null) this.scope.noteCall(target);
+    if (method === null) this.scope.recordCall(target);
     return { kind: 'call', target, method, args, line };
   }
 

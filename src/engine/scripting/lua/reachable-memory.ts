@@ -29,7 +29,7 @@ export function measureReachableBytes(roots: readonly (LuaValue | Coroutine)[], 
   while (unvisited.length > 0 && bytes <= limitBytes) {
     const object = unvisited.pop();
     if (object instanceof LuaTable) {
-      bytes += object.ownBytes;
+      bytes += object.overheadBytes;
       visit(object.metatable);
       object.forEach((key, value) => {
         visit(key);
@@ -50,7 +50,7 @@ export function measureReachableBytes(roots: readonly (LuaValue | Coroutine)[], 
     } else if (object instanceof Cell) {
       visit(object.value);
     } else if (object instanceof Coroutine) {
-      bytes += object.ownBytes;
+      bytes += object.overheadBytes;
       visitCoroutine(object, visit);
     }
   }

@@ -56,11 +56,11 @@ export class FunctionScope {
   }
 
   /** Undoes the use that {@link resolve} has counted, because the expression is only called. */
-  noteCall(target: Expression): void {
+  recordCall(target: Expression): void {
     if (target.kind === 'local' || target.kind === 'upvalue') target.variable.usesBesidesCalls--;
   }
 
-  noteAssignment(target: Expression): void {
+  recordAssignment(target: Expression): void {
     if (target.kind === 'local' || target.kind === 'upvalue') target.variable.isAssigned = true;
   }
 

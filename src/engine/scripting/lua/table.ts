@@ -13,11 +13,11 @@ const SPARE_BYTES = 144;
 const ARRAY_ELEMENT_BYTES = 8;
 const HASH_ENTRY_BYTES = 64;
 /** A limit, because V8 aborts the process when an array grows to about twice this length. */
-const MOST_ELEMENTS = 2 ** 26;
+const MAX_ELEMENTS = 2 ** 26;
 /** A hash with fewer empty slots is not compacted. */
 const COMPACT_MINIMUM = 16;
 /** Up to this number of keys are searched one by one, which costs less than making a Map. */
-const MOST_UNINDEXED_KEYS = 16;
+const MAX_UNINDEXED_KEYS = 16;
 /** The entries of all tables without a hash. It is never changed. */
 const NOTHING = noValues();
 
@@ -180,7 +180,7 @@ export class LuaTable {
   }
 
   /** The estimated memory of the table without its keys and values. */
-  get ownBytes(): number {
+  get overheadBytes(): number {
     const { array, slotCount } = this;
     const grownArrays = (array.length > 0 ? 1 : 0) + (slotCount > 1 ? 2 : 0);
     return (
@@ -192,7 +192,7 @@ export class LuaTable {
   }
 
   private accountElements(count: number): void {
-    if (this.array.length + count > MOST_ELEMENTS) throw new RangeError('table overflow');
+    if (this.array.length + count > MAX_ELEMENTS) throw new RangeError('table overflow');
     this.heap.allocatedBytes += count * ARRAY_ELEMENT_BYTES + (this.array.length === 0 ? SPARE_BYTES : 0);
   }
 
@@ -245,7 +245,7 @@ export class LuaTable {
       entries[2 * slot] = key;
       entries[2 * slot + 1] = value;
     }
-    if (++this.slotCount > MOST_UNINDEXED_KEYS && this.slots === null) this.indexSlots();
+    if (++this.slotCount > MAX_UNINDEXED_KEYS && this.slots === null) this.indexSlots();
   }
 
   private indexSlots(): void {

@@ -16,9 +16,9 @@ const ABSENT: ReadonlySet<string> = new Set([
 ]);
 
 /** The commands of the modules that Redis 8 bundles. */
-const OF_MODULE = /^(?:_?ft|search|json|ts|timeseries|bf|cf|cms|topk|tdigest)\.[\w.|-]+$/;
+const MODULE_COMMAND = /^(?:_?ft|search|json|ts|timeseries|bf|cf|cms|topk|tdigest)\.[\w.|-]+$/;
 
 /** @param name in lower case: `vadd`, `hotkeys|get`, `@array` */
 export function isAbsentCommand(name: string): boolean {
-  return ABSENT.has(name) || OF_MODULE.test(name);
+  return ABSENT.has(name) || MODULE_COMMAND.test(name);
 }

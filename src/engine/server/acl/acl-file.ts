@@ -8,9 +8,9 @@
  */
 import { NOT_UTF8, isUtf8 } from '../../../base/config/file-text.js';
 import { NO_ROLES } from '../../../base/config/newer-directives.js';
-import { splitWords } from '../../../base/resp/ascii.js';
+import { splitArgs } from '../../../base/resp/ascii.js';
 import { BytesMap } from '../../../base/resp/bytes-map.js';
-import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
+import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-tokens.js';
 import { ruleProblemText } from './rule-error.js';
 import { User, type RuleContext } from './user.js';
 
@@ -41,19 +41,19 @@ export function readAclFile(text: string, name: string, context: RuleContext): A
   text.split('\n').forEach((rawLine, index) => {
     const line = rawLine.replace(/^[ \t\r\n]+|[ \t\r\n]+$/g, '');
     if (line === '' || line.startsWith('#')) return;
-    const place = `${name}:${index + 1}`;
-    if (!isUtf8(line)) warnings.push(`${place}: ${NOT_UTF8}`);
-    let contents = readWords(line.split(/[ \t]+/), place, context);
+    const location = `${name}:${index + 1}`;
+    if (!isUtf8(line)) warnings.push(`${location}: ${NOT_UTF8}`);
+    let contents = readArgs(line.split(/[ \t]+/), location, context);
     if (contents.errors !== '') {
-      const quoted = /["']/.test(line) ? readQuoted(line, place, context) : null;
+      const quoted = /["']/.test(line) ? readQuoted(line, location, context) : null;
       if (quoted !== null) {
         warnings.push(
-          `${place}: ACL files have no quoting: Redis refuses this line until ACL SAVE has written it again`,
+          `${location}: ACL files have no quoting: Redis refuses this line until ACL SAVE has written it again`,
         );
       }
       contents = quoted ?? contents;
     } else if (/[ \t]>(["']).+\1(?=[ \t]|$)/.test(line)) {
-      warnings.push(`${place}: ACL files have no quoting, so the quotes are part of the password`);
+      warnings.push(`${location}: ACL files have no quoting, so the quotes are part of the password`);
     }
     const { user } = contents;
     if (user !== null && users.has(user.name)) {
@@ -75,32 +75,32 @@ export function writeAclFile(users: Iterable<User>): string {
 }
 
 /** Reads a line with quotes as syntax. Null if the line is invalid in this way, too. */
-function readQuoted(line: string, place: string, context: RuleContext): LineContents | null {
-  const words = splitWords(line);
-  const contents = words === null ? null : readWords(words, place, context);
+function readQuoted(line: string, location: string, context: RuleContext): LineContents | null {
+  const args = splitArgs(line);
+  const contents = args === null ? null : readArgs(args, location, context);
   return contents?.errors === '' ? contents : null;
 }
 
-function readWords(words: readonly string[], place: string, context: RuleContext): LineContents {
-  const [keyword, username, ...rest] = words;
-  if (keyword === 'role') return { user: null, errors: `${place}: ${NO_ROLES}. ` };
+function readArgs(args: readonly string[], location: string, context: RuleContext): LineContents {
+  const [keyword, username, ...rest] = args;
+  if (keyword === 'role') return { user: null, errors: `${location}: ${NO_ROLES}. ` };
   if (keyword !== 'user' || username === undefined) {
-    return { user: null, errors: `${place} should start with user keyword followed by the username. ` };
+    return { user: null, errors: `${location} should start with user keyword followed by the username. ` };
   }
   if (hasBlanks(username)) {
-    return { user: null, errors: `${place}: username '${username}' contains invalid characters. ` };
+    return { user: null, errors: `${location}: username '${username}' contains invalid characters. ` };
   }
   const user = User.create(username, context);
   const joined = joinSelectors(rest);
   if (joined.kind === 'unmatched') {
-    return { user, errors: `${place}: Unmatched parenthesis in selector definition.` };
+    return { user, errors: `${location}: Unmatched parenthesis in selector definition.` };
   }
   let errors = '';
   for (const rule of joined.rules) {
     const problem = user.apply(withMatchingQuotes(rule), context);
     if (problem === null) continue;
     const offender = problem === 'unknown-command' ? `Error in applying operation '${rule}': ` : '';
-    errors += `${place}: ${offender}${ruleProblemText(problem)}. `;
+    errors += `${location}: ${offender}${ruleProblemText(problem)}. `;
   }
   return { user, errors };
 }
@@ -109,5 +109,5 @@ function readWords(words: readonly string[], place: string, context: RuleContext
 function withMatchingQuotes(rule: string): string {
   if (!rule.startsWith('(') || !rule.endsWith(')')) return rule;
   const inside = rule.slice(1, -1);
-  return splitWords(inside) === null ? `(${inside.split(' ').map(quotedIfNeeded).join(' ')})` : rule;
+  return splitArgs(inside) === null ? `(${inside.split(' ').map(quotedIfNeeded).join(' ')})` : rule;
 }

@@ -20,7 +20,7 @@ import { readAclFile, writeAclFile } from './acl-file.js';
 import { AclLog, type DenialContext } from './acl-log.js';
 import type { DatabaseScope } from './database-rules.js';
 import { ruleProblemText } from './rule-error.js';
-import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-words.js';
+import { hasBlanks, joinSelectors, quotedIfNeeded } from './rule-tokens.js';
 import type { Denial } from './selector.js';
 import { User, type RuleContext } from './user.js';
 
@@ -46,7 +46,7 @@ export class Acl {
     const { config } = server;
     config.follow(['requirepass'], ({ requirepass }) => this.setPassword(this.defaultUser, requirepass));
     config.addRewriteSource(() => [{ option: 'user', lines: this.rewriteLines() }]);
-    config.leaveOutOfRewrites('requirepass', () => this.contradictsRequirepass);
+    config.excludeFromRewrites('requirepass', () => this.contradictsRequirepass);
   }
 
   /**
@@ -79,7 +79,7 @@ export class Acl {
   useUnsavedPassword(password: string): void {
     const { config } = this.server;
     config.assign('requirepass', password);
-    config.leaveOutOfRewrites('requirepass', () => true);
+    config.excludeFromRewrites('requirepass', () => true);
     this.setPassword(this.defaultUser, password);
   }
 
@@ -104,13 +104,13 @@ export class Acl {
    * ACL SETUSER: applies all rules or none. Subscribers that lose a channel are disconnected.
    * @returns the error text, or null
    */
-  setUser(name: string, words: readonly string[]): string | null {
-    return this.storeIfValid(this.changedCopy(name, words));
+  setUser(name: string, args: readonly string[]): string | null {
+    return this.storeIfValid(this.changedCopy(name, args));
   }
 
   /** The user that {@link setUser} would store, or its error text. */
-  changedCopy(name: string, words: readonly string[]): User | string {
-    return this.userAfter(this.users.get(name), name, words, this.ruleContext());
+  changedCopy(name: string, args: readonly string[]): User | string {
+    return this.userAfter(this.users.get(name), name, args, this.ruleContext());
   }
 
   /** Gives a user exactly the rules that {@link User.rules} has listed, also at another server. Returns the error text, or null. */
@@ -264,10 +264,10 @@ export class Acl {
   private userAfter(
     existing: User | undefined,
     name: string,
-    words: readonly string[],
+    args: readonly string[],
     context: RuleContext,
   ): User | string {
-    const joined = joinSelectors(words);
+    const joined = joinSelectors(args);
     if (joined.kind === 'unmatched') {
       return `ERR Unmatched parenthesis in acl selector starting at '${joined.opening}'.`;
     }
@@ -305,7 +305,7 @@ export class Acl {
     /** The included file in which each user was declared; null for the main one. */
     const seen = new BytesMap<string | null>();
     for (const line of lines) {
-      const [, name = '', ...words] = line.words;
+      const [, name = '', ...args] = line.args;
       const refuse = (offender: string, text: string): never => {
         throw new ConfigFileError(`Error in user declaration '${offender}': ${text}`, line);
       };
@@ -317,7 +317,7 @@ export class Acl {
       // CONFIG REWRITE writes all users into the main file. There they replace the users of an included file.
       if (earlier === null) continue;
       seen.set(name, line.includedFrom);
-      const joined = joinSelectors(words);
+      const joined = joinSelectors(args);
       if (joined.kind === 'unmatched') return refuse(joined.opening, 'Unmatched parenthesis');
       const user = User.create(name, context);
       for (const rule of joined.rules) {
@@ -431,8 +431,8 @@ export class Acl {
     return users
       .filter((user) => user !== this.defaultUser || !isImplied)
       .map((user) => {
-        const words = ['user', user.name, ...user.rules()];
-        return { text: words.map(quotedIfNeeded).join(' '), force: true };
+        const args = ['user', user.name, ...user.rules()];
+        return { text: args.map(quotedIfNeeded).join(' '), force: true };
       });
   }
 
@@ -453,8 +453,8 @@ export class Acl {
   }
 }
 
-function declaresDefaultUser({ words }: ConfigLine): boolean {
-  return words[1] === DEFAULT_USER;
+function declaresDefaultUser({ args }: ConfigLine): boolean {
+  return args[1] === DEFAULT_USER;
 }
 
 /**

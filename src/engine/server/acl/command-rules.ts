@@ -12,7 +12,7 @@ import type { CommandNames } from '../dispatch/command-table.js';
 import { ACL_CATEGORIES, type AclCategory, type Command } from '../dispatch/command.js';
 import { isAbsentCommand } from './absent-commands.js';
 import type { RuleProblem } from './rule-error.js';
-import { hasBlanks } from './rule-words.js';
+import { hasBlanks } from './rule-tokens.js';
 
 export class CommandRules {
   private baseline = false;

@@ -15,7 +15,7 @@ export interface DatabaseScope {
 
 const LIST_PREFIX = 'db=';
 /** A limit, because each number in a list takes many times the memory of its digits. */
-const MOST_LISTED = 1_000_000;
+const MAX_LISTED_DATABASES = 1_000_000;
 
 const DATABASE_POSITIONS: ReadonlyMap<string, readonly number[]> = new Map([
   ['select', [1]],
@@ -44,9 +44,9 @@ export class DatabaseRules {
     if (isWord(rule, 'alldbs')) this.allowed = null;
     else if (isWord(rule, 'resetdbs')) this.allowed = [];
     else {
-      const words = rule.slice(LIST_PREFIX.length).split(',', MOST_LISTED + 1);
-      if (words.length > MOST_LISTED || !words.every((word) => /^-?\d+$/.test(word))) return 'syntax';
-      const indexes = words.map(Number);
+      const args = rule.slice(LIST_PREFIX.length).split(',', MAX_LISTED_DATABASES + 1);
+      if (args.length > MAX_LISTED_DATABASES || !args.every((word) => /^-?\d+$/.test(word))) return 'syntax';
+      const indexes = args.map(Number);
       if (indexes.some((index) => index < 0 || index > INT_MAX)) return 'database-out-of-range';
       this.allowed = [...new Set(indexes)].sort((a, b) => a - b);
     }

@@ -11,7 +11,7 @@ import type { Command, KeySpecFlag } from '../dispatch/command.js';
 import { CommandRules } from './command-rules.js';
 import { DatabaseRules, isDatabaseRule, type DatabaseScope } from './database-rules.js';
 import type { RuleProblem } from './rule-error.js';
-import { hasBlanks } from './rule-words.js';
+import { hasBlanks } from './rule-tokens.js';
 
 interface KeyPattern {
   readonly text: string;

@@ -2,12 +2,12 @@
 import { isRoleRule } from '../../../base/config/newer-directives.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Hashing } from '../../../base/platform/platform.js';
-import { isWord, splitWords } from '../../../base/resp/ascii.js';
+import { isWord, splitArgs } from '../../../base/resp/ascii.js';
 import type { CommandNames } from '../dispatch/command-table.js';
 import type { Command } from '../dispatch/command.js';
 import type { DatabaseScope } from './database-rules.js';
 import type { RuleProblem } from './rule-error.js';
-import { selectorWord } from './rule-words.js';
+import { selectorToken } from './rule-tokens.js';
 import { Selector, type Denial } from './selector.js';
 
 const HASH_FORM = /^[0-9a-f]{64}$/;
@@ -109,8 +109,8 @@ export class User {
   /** The same rules as the words of a file. ACL SETUSER produces this user from them. */
   rules(): string[] {
     const selectors = this.others.map((selector) => {
-      const words = selector.describe().split(' ').map(selectorWord);
-      return `(${words.join(' ')})`;
+      const args = selector.describe().split(' ').map(selectorToken);
+      return `(${args.join(' ')})`;
     });
     return [...this.rootRules(), ...selectors].flatMap((rule) => rule.split(' '));
   }
@@ -180,11 +180,11 @@ export class User {
   }
 
   private addSelector(rules: string, context: RuleContext): RuleProblem | null {
-    const words = splitWords(rules);
-    if (words === null) return 'syntax';
+    const args = splitArgs(rules);
+    if (args === null) return 'syntax';
     const selector = new Selector();
     selector.allowsAllChannels = context.allChannelsByDefault;
-    for (const word of words) {
+    for (const word of args) {
       const problem = selector.apply(word, context.commands);
       if (problem !== null) return problem;
     }

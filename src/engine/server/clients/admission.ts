@@ -5,8 +5,8 @@
  * accepts a connection on probation, and refuses it at its first command unless that is the login of such a user. It also has room for a
  * few connections of `vedette status` and backups, which name themselves in their login.
  */
-import { isWord, splitWords } from '../../../base/resp/ascii.js';
-import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { isWord, splitArgs } from '../../../base/resp/ascii.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Command } from '../dispatch/command.js';
 import { GateRank, type Gate } from '../dispatch/gates.js';
@@ -16,10 +16,10 @@ import type { Client } from './client.js';
 /** A connection on probation has this time for its login. */
 const PROBATION_MS = 2000;
 /** The descriptors that are kept for exempt users. At most half of them are for connections on probation. */
-const MOST_RESERVED_DESCRIPTORS = 512;
+const MAX_RESERVED_DESCRIPTORS = 512;
 const RESERVED_SHARE = 1 / 8;
 /** Any client can use the name of an observer, so their number is limited. Each tool needs two to four connections. */
-const OBSERVER_PLACES = 32;
+const MAX_OBSERVERS = 32;
 
 export class Admission implements Gate {
   readonly rank = GateRank.Admission;
@@ -75,34 +75,34 @@ export class Admission implements Gate {
     if (!this.onProbation.has(client) || this.admits(client)) return null;
     // A replica sends PING before its login.
     if (command.name === 'ping' || this.isExempt(userInLogin(command, request))) return null;
-    if (command.name === 'hello' && this.hasPlaceFor(request.text(request.count - 1))) return null;
+    if (command.name === 'hello' && this.hasRoomFor(request.text(request.count - 1))) return null;
     this.server.statistics.rejectedConnections++;
     client.closeAfterReply = true;
     return this.refusalText;
   }
 
   private get reservedDescriptors(): number {
-    return Math.min(MOST_RESERVED_DESCRIPTORS, Math.floor(this.firstSpareDescriptor * RESERVED_SHARE));
+    return Math.min(MAX_RESERVED_DESCRIPTORS, Math.floor(this.firstSpareDescriptor * RESERVED_SHARE));
   }
 
   private isExempt(user: string | null): boolean {
     return (
       user !== null &&
-      splitWords(this.server.config.values['maxclients-exempt-users'])?.includes(user) === true
+      splitArgs(this.server.config.values['maxclients-exempt-users'])?.includes(user) === true
     );
   }
 
-  private hasPlaceFor(clientName: string): boolean {
+  private hasRoomFor(clientName: string): boolean {
     return (
       clientName === OBSERVER_NAME &&
-      this.observers.size < Math.min(OBSERVER_PLACES, this.reservedDescriptors / 4)
+      this.observers.size < Math.min(MAX_OBSERVERS, this.reservedDescriptors / 4)
     );
   }
 
   /** Ends the probation of a client that may stay. */
   private admits(client: Client): boolean {
     const isExempt = this.isExempt(client.user.name);
-    if (client.needsAuthentication || !(isExempt || this.hasPlaceFor(client.name))) return false;
+    if (client.needsAuthentication || !(isExempt || this.hasRoomFor(client.name))) return false;
     this.forget(client);
     if (!isExempt) this.observers.add(client);
     return true;
@@ -121,7 +121,7 @@ export class Admission implements Gate {
 function userInLogin({ name }: Command, request: Request): string | null {
   if (name === 'auth') return request.count === 3 ? request.text(1) : 'default';
   if (name !== 'hello') return null;
-  const words = request.texts();
-  const at = words.findIndex((word) => isWord(word, 'auth'));
-  return at < 0 ? null : (words[at + 1] ?? null);
+  const args = request.texts();
+  const at = args.findIndex((word) => isWord(word, 'auth'));
+  return at < 0 ? null : (args[at + 1] ?? null);
 }

@@ -26,7 +26,7 @@ export function memoryOfClient(client: Client): ClientMemory {
   const argumentBytes = ((client.blocked?.request ?? client.postponed)?.argumentBytes ?? 0) + partialBytes;
   const transactionBytes = (transaction?.queuedBytes ?? 0) + (client.watched?.memoryBytes ?? 0);
   const outputBytes = client.kind === 'replica' ? 0 : client.pendingOutputBytes;
-  const ownBytes =
+  const overheadBytes =
     CLIENT_BYTES +
     client.name.length +
     client.libraryName.length +
@@ -39,6 +39,6 @@ export function memoryOfClient(client: Client): ClientMemory {
     argumentBytes,
     transactionBytes,
     outputBytes,
-    totalBytes: ownBytes + queryBytes + spareQueryBytes + argumentBytes + transactionBytes + outputBytes,
+    totalBytes: overheadBytes + queryBytes + spareQueryBytes + argumentBytes + transactionBytes + outputBytes,
   };
 }

@@ -3,7 +3,7 @@
  * a reconnect storm quadratic. With many clients a recent result is reused.
  */
 import type { Server } from '../server.js';
-import type { Applications } from './applications.js';
+import type { ApplicationTraffic } from './application-traffic.js';
 
 const MANY_CLIENTS = 500;
 const MAX_AGE_MS = 100;
@@ -18,7 +18,7 @@ class Totals {
   maxOutputBytes = 0;
   outputBytes = 0;
 
-  constructor(readonly applications: ReturnType<Applications['count']>) {}
+  constructor(readonly applications: ReturnType<ApplicationTraffic['count']>) {}
 }
 
 export class ClientTotals {
@@ -35,7 +35,7 @@ export class ClientTotals {
     for (const client of clients.all()) {
       const { kind, pendingOutputBytes } = client;
       if (kind === 'normal' || kind === 'pubsub') totals.outputBytes += pendingOutputBytes;
-      if (clients.ownTraffic.has(client)) continue;
+      if (clients.internalTraffic.has(client)) continue;
       if (kind === 'replica') totals.replicas++;
       if (client.subscriptions !== null) totals.subscribers++;
       if (client.watched !== null) totals.watchers++;
@@ -53,8 +53,8 @@ export class ClientTotals {
     this.server.clients.measure();
   }
 
-  private isReusable(takenAtMs: number): boolean {
+  private isReusable(sampledAtMs: number): boolean {
     const { clients, steadyNowMs } = this.server;
-    return clients.count >= MANY_CLIENTS && steadyNowMs - takenAtMs < MAX_AGE_MS;
+    return clients.count >= MANY_CLIENTS && steadyNowMs - sampledAtMs < MAX_AGE_MS;
   }
 }

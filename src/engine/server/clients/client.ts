@@ -11,7 +11,7 @@ import { OutputBuffer } from '../../../base/resp/output-buffer.js';
 import { Decoded, RequestDecoder } from '../../../base/resp/request-decoder.js';
 import { NO_REQUEST, type Request } from '../../../base/resp/request.js';
 import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { User } from '../acl/user.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Command } from '../dispatch/command.js';
@@ -22,7 +22,7 @@ import { LARGE_REQUEST_BYTES } from './large-requests.js';
 import { QueuedInput } from './queued-input.js';
 import type { Statistics } from '../statistics/statistics.js';
 import type { ClientSession } from './client-session.js';
-import type { Listener } from '../kept-messages.js';
+import type { Listener } from '../retained-messages.js';
 import type { Server } from '../server.js';
 import type { TrackingState } from '../keys/tracking.js';
 import type { Transaction } from '../dispatch/transaction.js';
@@ -54,7 +54,7 @@ export class Client implements ConnectionHandler {
   libraryName = '';
   libraryVersion = '';
   kind: ClientKind = 'normal';
-  /** Whether the client has a member's login, and so is hidden; see own-traffic.ts. */
+  /** Whether the client has a member's login, and so is hidden; see internal-traffic.ts. */
   isHidden = false;
   /** Counts this client's bytes. */
   statistics: Statistics;
@@ -146,11 +146,11 @@ export class Client implements ConnectionHandler {
   /** Set for the client that replays a master's stream or an AOF. */
   replay: ReplayWatch | null = null;
   /** The position of the AOF after this client's last write. WAITAOF waits for it. */
-  lastLogPosition = 0;
+  lastAofPosition = 0;
   /** Even a reply that reveals nothing of the dataset waits until the AOF is durable up to this position. */
-  promisedLogPosition = 0;
+  requiredAofPosition = 0;
   /** True for a member of `vedette serve`, which reads no data, and must be able to see that an fsync hangs. */
-  skipsLogWait = false;
+  skipsAofWait = false;
   /** Bytes of replies that wait outside the reply buffer, for example in {@link HeldReplies}. */
   heldBytes = 0;
   /** Whether the client has read or written data of a durable group on this server. */
@@ -213,7 +213,7 @@ export class Client implements ConnectionHandler {
     this.user = user;
     this.authenticated = true;
     this.decoder.authenticated = true;
-    this.server.clients.ownTraffic.classify(this);
+    this.server.clients.internalTraffic.classify(this);
   }
 
   /** Whether the client has to give a password before other commands. */
@@ -251,7 +251,7 @@ export class Client implements ConnectionHandler {
     this.user = this.server.acl.defaultUser;
     this.authenticated = this.user.isOpen;
     this.decoder.authenticated = this.authenticated;
-    this.server.clients.ownTraffic.classify(this);
+    this.server.clients.internalTraffic.classify(this);
   }
 
   /** Keeps an argument of the running command (a password) out of MONITOR and SLOWLOG. */
@@ -301,7 +301,7 @@ export class Client implements ConnectionHandler {
     this.statistics.totalNetInputBytes += chunk.length;
     this.statistics.totalReadsProcessed++;
     // The source of a slot move sends stored values, which may exceed the current limits for requests.
-    this.decoder.maxBulkBytes = this.isImportingSlots ? LONGEST_STRING_BYTES : this.server.maxBulkBytes;
+    this.decoder.maxBulkBytes = this.isImportingSlots ? MAX_STRING_BYTES : this.server.maxBulkBytes;
     if (this.decoder.unreturnedBytes >= LARGE_REQUEST_BYTES) this.server.clients.largeRequests.onData(this);
     this.decoder.feed(chunk);
     this.server.beginTurn();
@@ -393,15 +393,15 @@ export class Client implements ConnectionHandler {
     runQueue.beginSlice(this);
     stalls.setExecuting(true);
     if (isResuming) this.processPostponed();
-    const pipeline = Pipeline.take();
-    let isLoneRead = false;
+    const pipeline = Pipeline.acquire();
+    let isUnpipelinedRead = false;
     while (this.mayProceed()) {
       const decoded = pipeline.next(this);
       if (decoded === Decoded.Command) {
         const { request, command } = pipeline;
         if (this.queued !== null && this.queued.skips(request, command)) continue;
         if (timing.lastTimeMs >= runQueue.sliceEndMs && runQueue.defers(this, request, command)) {
-          isLoneRead = command?.isReadOnly === true && decoder.unreturnedBytes === 0;
+          isUnpipelinedRead = command?.isReadOnly === true && decoder.unreturnedBytes === 0;
           decoder.putBack(request);
           break;
         }
@@ -418,7 +418,8 @@ export class Client implements ConnectionHandler {
     pipeline.release();
     stalls.endSlice(runQueue.sliceBeganMs, timing.lastTimeMs);
     runQueue.endSlice(this);
-    if (this.waitList !== null) (this.queued ??= new QueuedInput(this)).onQueued(!isResuming && !isLoneRead);
+    if (this.waitList !== null)
+      (this.queued ??= new QueuedInput(this)).onQueued(!isResuming && !isUnpipelinedRead);
     this.processing = false;
   }
 
@@ -540,7 +541,7 @@ export class Client implements ConnectionHandler {
 
   private countOutput(bytes: number): void {
     // TLS encrypts all of it before the write returns.
-    this.server.stalls.noteBytes(bytes);
+    this.server.stalls.recordBulkBytes(bytes);
     this.totalBytesOut += bytes;
     this.statistics.totalNetOutputBytes += bytes;
     this.statistics.totalWritesProcessed++;
@@ -569,7 +570,7 @@ export class Client implements ConnectionHandler {
   }
 
   /** Ends this client and leaves its connection open for a shared link. Returns false if the client still has work or output. */
-  giveUpConnection(): boolean {
+  detachConnection(): boolean {
     const unfinishedBytes = this.reply.pendingBytes + this.heldBytes + this.decoder.unreturnedBytes;
     if (!this.mayProceed() || unfinishedBytes > 0) return false;
     this.leaveServer();

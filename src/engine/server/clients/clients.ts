@@ -6,21 +6,21 @@ import { TLS_ON_PLAIN_PORT } from '../../../base/resp/request-decoder.js';
 import { VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
 import { ClientSources } from '../statistics/client-sources.js';
 import { Admission } from './admission.js';
-import { Applications } from './applications.js';
+import { ApplicationTraffic } from './application-traffic.js';
 import { Client, type ClientKind } from './client.js';
 import { memoryOfClient } from './client-memory.js';
 import { ClientTotals } from './client-totals.js';
 import type { Server } from '../server.js';
 import { LargeRequests } from './large-requests.js';
-import { OwnTraffic } from './own-traffic.js';
+import { InternalTraffic } from './internal-traffic.js';
 import { ReadAhead } from './read-ahead.js';
 
 /** As in Redis. With a lower limit no client could connect to raise it again. */
-const LEAST_CLIENT_LIMIT_BYTES = 128 * 1024;
+const MIN_CLIENT_LIMIT_BYTES = 128 * 1024;
 /** The limit for the unread replies of an unauthenticated client. It is above the size at which a pipeline's replies are written. */
-const MOST_UNAUTHENTICATED_OUTPUT_BYTES = 128 * 1024;
+const MAX_UNAUTHENTICATED_OUTPUT_BYTES = 128 * 1024;
 /** The number of disconnect reasons that are remembered. A proxy requests the reason when it sees its connection close. */
-const MOST_DISMISSALS = 20_000;
+const MAX_DISMISSALS = 20_000;
 /** After this idle time a client's free input buffer is released. */
 const IDLE_INPUT_MS = 2000;
 
@@ -48,10 +48,10 @@ export class Clients {
   /** The part of a replica's output that does not count towards its limit. Replication sets it. */
   exemptOutputBytes: (replica: Client) => number = () => 0;
   readonly admission: Admission;
-  readonly applications: Applications;
+  readonly applications: ApplicationTraffic;
   readonly sources: ClientSources;
   readonly largeRequests: LargeRequests;
-  readonly ownTraffic: OwnTraffic;
+  readonly internalTraffic: InternalTraffic;
   readonly totals: ClientTotals;
   /** The id of the newest client. */
   lastId = 0;
@@ -66,10 +66,10 @@ export class Clients {
   constructor(private readonly server: Server) {
     this.readAhead = new ReadAhead(server);
     this.admission = new Admission(server);
-    this.applications = new Applications(server);
+    this.applications = new ApplicationTraffic(server);
     this.sources = new ClientSources(server, (client) => addressOf(client.connection, 'remote'));
     this.largeRequests = new LargeRequests(server);
-    this.ownTraffic = new OwnTraffic(server);
+    this.internalTraffic = new InternalTraffic(server);
     this.totals = new ClientTotals(server);
   }
 
@@ -79,7 +79,7 @@ export class Clients {
 
   /** The connections that count towards `maxclients`: those that INFO shows as clients or as replicas. */
   get shownCount(): number {
-    return this.byId.size - this.ownTraffic.count(({ kind }) => kind !== 'replica');
+    return this.byId.size - this.internalTraffic.count(({ kind }) => kind !== 'replica');
   }
 
   all(): IterableIterator<Client> {
@@ -126,7 +126,7 @@ export class Clients {
     }
     server.statistics.totalConnectionsReceived++;
     const client = new Client(server, ++this.lastId, connection, server.steadyClock.nowMs());
-    client.decoder.refusalOfBulk = server.memory.refusalOfInput;
+    client.decoder.checkBulkSize = server.memory.refusalOfInput;
     connection.handler = client;
     if (!connection.isLocalSocket) connection.setKeepAlive(server.config.values['tcp-keepalive']);
     this.byId.set(client.id, client);
@@ -145,7 +145,7 @@ export class Clients {
 
   /** Adds a client whose connection was opened elsewhere, so that CLIENT LIST shows it. */
   register(client: Client): void {
-    this.ownTraffic.classify(client);
+    this.internalTraffic.classify(client);
     this.byId.set(client.id, client);
   }
 
@@ -160,7 +160,7 @@ export class Clients {
     this.readAhead.forget(client);
     this.slowReaders.delete(client);
     this.admission.forget(client);
-    this.ownTraffic.forget(client);
+    this.internalTraffic.forget(client);
     this.applications.onClose(client);
     this.sources.onClose(client);
     server.pubsub.release(client);
@@ -183,7 +183,7 @@ export class Clients {
     const { dismissals } = this;
     dismissals.set(client.id, reason);
     for (const id of dismissals.keys()) {
-      if (dismissals.size <= MOST_DISMISSALS) break;
+      if (dismissals.size <= MAX_DISMISSALS) break;
       dismissals.delete(id);
     }
     if (afterReply) client.closeAfterReply = true;
@@ -295,14 +295,14 @@ export class Clients {
     const limit = values['maxmemory-clients'];
     const bytes =
       limit.unit === 'bytes' ? limit.amount : Math.floor((limit.amount / 100) * memoryLimitBytes(values));
-    return bytes === 0 ? 0 : Math.max(bytes, LEAST_CLIENT_LIMIT_BYTES);
+    return bytes === 0 ? 0 : Math.max(bytes, MIN_CLIENT_LIMIT_BYTES);
   }
 
   /** Periodic work: idle clients and soft output limits. */
   cron(): void {
     const nowMs = this.server.steadyNowMs;
     this.admission.cron();
-    this.readAhead.lookForCloses();
+    this.readAhead.detectClosedClients();
     for (const client of [...this.slowReaders]) this.checkOutputLimit(client);
     for (const client of this.byId.values()) {
       if (nowMs - client.lastInteractionMs > IDLE_INPUT_MS) client.decoder.releaseSpare();
@@ -411,15 +411,15 @@ export class Clients {
   private exceedsLimit(client: Client, pendingBytes: number): boolean {
     if (client.kind === 'master' || client.isTrusted) return false;
     const bytes = pendingBytes - (client.kind === 'replica' ? this.exemptOutputBytes(client) : 0);
-    if (bytes > MOST_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
+    if (bytes > MAX_UNAUTHENTICATED_OUTPUT_BYTES && client.needsAuthentication) return true;
     const { values } = this.server.config;
     const limits = values['client-output-buffer-limit'];
     const limit =
       limits[client.kind === 'replica' ? 'replica' : client.kind === 'pubsub' ? 'pubsub' : 'normal'];
     // A replica may always have as much pending output as the backlog holds, because it could resume there after a
     // disconnect.
-    const least = client.kind === 'replica' ? values['repl-backlog-size'] : 0;
-    if (limit.hardBytes > 0 && bytes >= Math.max(limit.hardBytes, least)) return true;
+    const minBytes = client.kind === 'replica' ? values['repl-backlog-size'] : 0;
+    if (limit.hardBytes > 0 && bytes >= Math.max(limit.hardBytes, minBytes)) return true;
     if (limit.softBytes === 0 || bytes < limit.softBytes) {
       client.softLimitReachedAtMs = 0;
       return false;

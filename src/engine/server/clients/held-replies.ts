@@ -26,7 +26,7 @@ export interface ReplicaConfirmation {
   /** Whether the replicas have promised that this server is still their master (a lease). */
   readonly isStillMaster: boolean;
   /** Called when a reply needs a confirmation: it is waiting, or {@link isStillMaster} will expire soon. */
-  noteNeed(): void;
+  onConfirmationNeeded(): void;
   /** Whether the read that has just run is known to have seen no unconfirmed write. */
   isConfirmedRead(client: Client, command: Command, request: Request): boolean;
 }
@@ -35,7 +35,7 @@ export interface ReplicaConfirmation {
  * The offset of a reply that waits only for the AOF. It may be the reply to a replica's handshake, without which no confirmation would ever
  * come.
  */
-const LOG_ALONE = -1;
+const AOF_ONLY = -1;
 
 interface Held {
   readonly client: Client;
@@ -63,7 +63,7 @@ export class HeldReplies {
   private readonly earlier = new Map<Client, Held>();
 
   /** Whether replies wait for the AOF. */
-  get awaitsLog(): boolean {
+  get awaitsAof(): boolean {
     return this.reached < this.required;
   }
 
@@ -87,12 +87,12 @@ export class HeldReplies {
   /** Holds all replies from now on until the AOF is durable up to this position. */
   waitFor(position: number): void {
     this.required = position;
-    this.isHolding = this.awaitsLog || this.replicas !== null;
+    this.isHolding = this.awaitsAof || this.replicas !== null;
   }
 
   /** Holds this client's current reply too, because it guarantees that the AOF is durable. */
   includeReplyOf(client: Client): void {
-    client.promisedLogPosition = this.required;
+    client.requiredAofPosition = this.required;
   }
 
   /** Called when the AOF is durable up to this position. Writes the replies that waited for it. */
@@ -117,14 +117,14 @@ export class HeldReplies {
     const { replicas } = this;
     const { pendingBytes } = client.reply;
     if (client.heldBytes > 0) return true;
-    if (replicas === null) return pendingBytes > 0 && !client.skipsLogWait;
+    if (replicas === null) return pendingBytes > 0 && !client.skipsAofWait;
     const isPlain = pendingBytes === client.plainReplyBytes;
     if (!isPlain || client.needsLease) {
-      replicas.noteNeed();
+      replicas.onConfirmationNeeded();
       if (!replicas.isStillMaster) return true;
     }
-    if (isPlain) return this.awaitsLog && client.promisedLogPosition > this.reached;
-    return this.awaitsLog || replicas.reachedOffset < replicas.requiredOffset;
+    if (isPlain) return this.awaitsAof && client.requiredAofPosition > this.reached;
+    return this.awaitsAof || replicas.reachedOffset < replicas.requiredOffset;
   }
 
   /** Holds the content of a client's output buffer. */
@@ -133,7 +133,7 @@ export class HeldReplies {
     if (bytes === 0) return;
     const { replicas } = this;
     const isPlain = bytes === client.plainReplyBytes && !client.needsLease;
-    const needsOnlyLog = isPlain && client.heldBytes === 0;
+    const needsOnlyAof = isPlain && client.heldBytes === 0;
     client.heldBytes += bytes;
     client.plainReplyBytes = 0;
     client.needsLease = false;
@@ -144,7 +144,7 @@ export class HeldReplies {
       pieces: client.reply.take(),
       bytes,
       position: this.required,
-      offset: replicas === null || needsOnlyLog ? LOG_ALONE : replicas.requiredOffset,
+      offset: replicas === null || needsOnlyAof ? AOF_ONLY : replicas.requiredOffset,
       sinceMs: replicas === null ? 0 : replicas.nowMs,
     });
   }
@@ -192,13 +192,13 @@ export class HeldReplies {
       const held = this.takeFirst();
       held.client.release(held.pieces, held.holds, held.bytes);
     }
-    this.isHolding = this.awaitsLog || replicas !== null;
+    this.isHolding = this.awaitsAof || replicas !== null;
   }
 
   private isReady({ position, offset, sinceMs }: Held): boolean {
     const { replicas } = this;
     if (position > this.reached) return false;
-    if (replicas === null || offset === LOG_ALONE) return true;
+    if (replicas === null || offset === AOF_ONLY) return true;
     return offset <= replicas.reachedOffset && (replicas.isStillMaster || sinceMs <= replicas.confirmedMs);
   }
 }

@@ -22,7 +22,7 @@ export class LargeRequests {
   /** Called when more input arrives for a client that already has much unexecuted input. */
   onData(client: Client): void {
     const { decoder } = client;
-    this.server.stalls.noteBytes(decoder.unreturnedBytes);
+    this.server.stalls.recordBulkBytes(decoder.unreturnedBytes);
     const command = this.server.commands.find(toLowerAscii(decoder.partialCommandName));
     if (command !== undefined) this.commands.set(client, command.name);
   }
@@ -32,17 +32,17 @@ export class LargeRequests {
     const { steadyNowMs, heldReplies, platform, knobs, runQueue } = this.server;
     const isConfirmationSlow = platform.clock.monotonicMs() - heldReplies.oldestMs >= SLOW_CONFIRMATION_MS;
     let uploadedBytes = 0;
-    runQueue.meter.noteTransfersEnded(steadyNowMs);
+    runQueue.meter.recordTransfersEnded(steadyNowMs);
     for (const [client, command] of this.commands) {
       const { unreturnedBytes } = client.decoder;
       if (client.closed || (client.heldBytes === 0 && unreturnedBytes < LARGE_REQUEST_BYTES)) {
         this.commands.delete(client);
       } else if (client.heldBytes > 0) {
-        if (isConfirmationSlow) runQueue.meter.noteTransfer(steadyNowMs, command, client);
+        if (isConfirmationSlow) runQueue.meter.recordTransfer(steadyNowMs, command, client);
       } else if (steadyNowMs - client.lastInteractionMs < IDLE_UPLOAD_MS) {
         // Only the other uploads count, because a single one delays nobody.
         if (uploadedBytes > knobs.streamWindowBytes)
-          runQueue.meter.noteTransfer(steadyNowMs, command, client);
+          runQueue.meter.recordTransfer(steadyNowMs, command, client);
         uploadedBytes += unreturnedBytes;
       }
     }

@@ -1,6 +1,6 @@
 /** Encoding of push messages. Their receivers are chosen in pubsub.ts and tracking.ts. */
-import { UNKEPT_NOTICE } from '../../../base/resp/message-notices.js';
-import type { Payload } from '../../../base/resp/payload.js';
+import { UNRETAINED_NOTICE } from '../../../base/resp/message-notices.js';
+import type { Payload } from '../../../base/resp/pubsub-payload.js';
 import type { Client } from './client.js';
 import { HELLO_CHANNEL } from '../hello-channel.js';
 
@@ -14,7 +14,7 @@ export interface Message {
 
 /**
  * Writes a message. CLIENT REPLY suppresses replies only, so the message is written in any case.
- * @param notice the control line that a listener (kept-messages.ts) gets with the message
+ * @param notice the control line that a listener (retained-messages.ts) gets with the message
  */
 export function writeMessage(
   client: Client,
@@ -53,7 +53,7 @@ export function writeInvalidation(client: Client, keys: readonly string[] | null
     reply.pushHeader(2);
     reply.bulk('invalidate');
   } else {
-    if (client.listener !== null) reply.raw(`@${UNKEPT_NOTICE}\r\n`);
+    if (client.listener !== null) reply.raw(`@${UNRETAINED_NOTICE}\r\n`);
     reply.pushHeader(3);
     reply.bulk('message');
     reply.bulk('__redis__:invalidate');

@@ -11,15 +11,15 @@ import type { Client } from './client.js';
  * Whether the reply to this call may depend on what clients have written. EXEC is judged by its queue, and by the watched keys, because it
  * reveals whether they have changed.
  */
-export function tellsOfData(client: Client, command: Command, request: Request): boolean {
-  if (!command.tellsOfData) return false;
+export function revealsData(client: Client, command: Command, request: Request): boolean {
+  if (!command.revealsData) return false;
   if (command.name === 'exec') {
-    return client.transaction?.tellsOfData === true || client.watched !== null;
+    return client.transaction?.revealsData === true || client.watched !== null;
   }
   return !command.isPubSub || request.count < 2 || !request.is(1, HELLO_CHANNEL);
 }
 
 /** Whether an error reply reveals something of the dataset: these redirections say that a key is not on this node. */
-export function refusalTellsOfData(text: string): boolean {
+export function refusalRevealsData(text: string): boolean {
   return text.startsWith('ASK ') || text.startsWith('TRYAGAIN ');
 }

@@ -5,7 +5,7 @@
  * skipped: otherwise clients that time out and retry would keep the server overloaded. Earlier reads run, because a session numbers its
  * commands without gaps. Until its writes have run, the client is a barrier for later commands (dispatch/write-barriers.ts).
  */
-import { SHORTEST_CLIENT_TIMEOUT_MS } from '../../../base/resp/client-timeout.js';
+import { MIN_CLIENT_TIMEOUT_MS } from '../../../base/resp/client-timeout.js';
 import { Request } from '../../../base/resp/request.js';
 import type { Command } from '../dispatch/command.js';
 import type { Arrival } from '../dispatch/write-barriers.js';
@@ -80,7 +80,7 @@ export class QueuedInput implements Arrival {
     const { server, lastInteractionMs } = this.client;
     this.updateBarrier();
     const waitedMs = server.steadyClock.nowMs() - lastInteractionMs;
-    if (server.runQueue.turns - this.sinceTurn >= TIMEOUT_TURNS && waitedMs >= SHORTEST_CLIENT_TIMEOUT_MS)
+    if (server.runQueue.turns - this.sinceTurn >= TIMEOUT_TURNS && waitedMs >= MIN_CLIENT_TIMEOUT_MS)
       this.abandon();
   }
 

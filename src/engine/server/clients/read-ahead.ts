@@ -28,7 +28,7 @@ export class ReadAhead {
     const { server } = this;
     const { transaction, waitList } = client;
     const { unreturnedBytes } = client.decoder;
-    server.runQueue.barriers.noteUnexecutedInput();
+    server.runQueue.barriers.recordUnexecutedInput();
     if (waitList !== null && transaction === null && !this.admitsQueued(client, unreturnedBytes)) {
       client.stopReading();
     } else if (
@@ -52,7 +52,7 @@ export class ReadAhead {
   }
 
   /** Periodic work: reads more of the paused clients that get no slices, to find out whether they have closed. */
-  lookForCloses(): void {
+  detectClosedClients(): void {
     const { clients, runQueue, knobs, steadyNowMs } = this.server;
     if (!runQueue.isActive) return;
     let extendedBytes = 0;

@@ -52,7 +52,7 @@ export class SharedLinks {
   /** Why this client's connection cannot become a shared link, as an error; null if it can. */
   refusalFor({ user, connection, kind, session }: Client): string | null {
     if (!this.permits(user)) return "NOPERM Only a user that may run 'client|unblock' can share a link";
-    if (connection?.handler instanceof Entrance || connection instanceof VirtualConnection)
+    if (connection?.handler instanceof LinkUpgradeHandler || connection instanceof VirtualConnection)
       return 'ERR This connection is shared already';
     if (kind !== 'normal' || session !== null) return 'ERR This connection cannot be shared';
     return this.links.size < this.server.config.values.maxclients ? null : 'ERR max number of links reached';
@@ -67,7 +67,11 @@ export class SharedLinks {
       this.started.delete(name);
     };
     this.named.set(name, connection);
-    connection.handler = new Entrance(client, () => this.add(connection, client.user, name, forget), forget);
+    connection.handler = new LinkUpgradeHandler(
+      client,
+      () => this.add(connection, client.user, name, forget),
+      forget,
+    );
   }
 
   /** Adds the client's connection to a link as another subflow: its next input is frames. Returns false if there is no such link. */
@@ -79,7 +83,7 @@ export class SharedLinks {
       const subflow = link.join(index, connection);
       connection.handler = subflow === null ? NO_OWNER : this.handlerOf(link, subflow);
     };
-    connection.handler = new Entrance(client, enter, () => undefined);
+    connection.handler = new LinkUpgradeHandler(client, enter, () => undefined);
     return true;
   }
 
@@ -183,7 +187,7 @@ export class SharedLinks {
 }
 
 /** The client keeps the connection until the first frame, because its last replies may have to wait like any others. */
-class Entrance implements ConnectionHandler {
+class LinkUpgradeHandler implements ConnectionHandler {
   constructor(
     private readonly client: Client,
     private readonly onEntered: () => void,
@@ -194,7 +198,7 @@ class Entrance implements ConnectionHandler {
 
   onData(chunk: Buffer): void {
     const { client } = this;
-    if (!client.giveUpConnection()) return client.close();
+    if (!client.detachConnection()) return client.close();
     this.onEntered();
     client.connection?.handler.onData(chunk);
   }

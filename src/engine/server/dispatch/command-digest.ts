@@ -2,7 +2,7 @@
  * Identifies a call by its user, database and arguments, in the same way on all servers. A stuck server cannot compute anything, so the
  * digest is computed before each command that may be slow. To keep that cheap, it covers only the length and both ends of a long request.
  */
-import { viewOf } from '../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';

@@ -6,15 +6,15 @@ import { ReplyTooLarge } from '../../../base/resp/output-buffer.js';
 /** The handler of a command in a script has thrown. This is no error of Lua, so the script cannot catch it and go on. */
 export class CommandFailure extends Error {
   constructor(commandName: string, options: { cause: unknown }) {
-    super(`'${commandName}' failed in a script: ${storyOf(options.cause)}`, options);
+    super(`'${commandName}' failed in a script: ${describeException(options.cause)}`, options);
   }
 }
 
 /** A value may be corrupt. Nobody catches this, so the process exits before the value is served, saved or propagated. */
-export class DamagedValue extends Error {}
+export class CorruptValueError extends Error {}
 
 export function isFatal(error: unknown): boolean {
-  return error instanceof DamagedValue || (error instanceof CommandFailure && isFatal(error.cause));
+  return error instanceof CorruptValueError || (error instanceof CommandFailure && isFatal(error.cause));
 }
 
 /** The error reply for an exception that a lack of memory has caused. Null for any other exception, which is a bug. */
@@ -27,6 +27,6 @@ export function memoryErrorOf(error: unknown): string | null {
     : null;
 }
 
-export function storyOf(error: unknown): string {
+export function describeException(error: unknown): string {
   return isError(error) ? (error.stack ?? String(error)) : String(error);
 }

@@ -1,7 +1,7 @@
 /** The table of a server's commands. Each component registers the declarations of its commands here. */
 import type { Request } from '../../../base/resp/request.js';
 import { toLowerAscii } from '../../../base/resp/ascii.js';
-import { scratchBytesOf } from '../../../base/resp/byte-ranges.js';
+import { scratchBytesOf } from '../../../base/resp/buffer-operations.js';
 import { Command, type CommandSpec } from './command.js';
 
 /** A power of two, several times the number of commands. */

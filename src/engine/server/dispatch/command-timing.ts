@@ -10,7 +10,7 @@ import type { Server } from '../server.js';
 import type { Command } from './command.js';
 
 /** Below this threshold for slow commands, every command is timed by itself. */
-const SHORTEST_NOTEWORTHY_RUN_MS = 1;
+const MIN_SLOW_THRESHOLD_FOR_RUNS_MS = 1;
 /** A reply of this size takes noticeable time, so the run ends with its command. */
 const LARGE_REPLY_BYTES = 16 * 1024;
 /** For writes of up to this duration, the size of the AOF predicts their replay time well enough. */
@@ -43,9 +43,9 @@ export class CommandTiming {
   /** Records the duration of a command, also for the slow log and the latency events. */
   time(client: Client, command: Command, request: Request): void {
     const elapsedMs = this.elapsedMs();
-    const wholeMs = elapsedMs + this.calledMs;
+    const totalMs = elapsedMs + this.calledMs;
     this.addTime(client, command, elapsedMs, 1);
-    if (wholeMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, wholeMs);
+    if (totalMs >= this.server.slowCommandMs) this.server.recordSlow(client, command, request, totalMs);
   }
 
   /** As in Redis, the time of a script includes that of its commands. Called before the script is timed. */
@@ -71,7 +71,7 @@ export class CommandTiming {
     this.runLength++;
     if (
       client.reply.pendingBytes > LARGE_REPLY_BYTES ||
-      this.server.slowCommandMs < SHORTEST_NOTEWORTHY_RUN_MS
+      this.server.slowCommandMs < MIN_SLOW_THRESHOLD_FOR_RUNS_MS
     ) {
       this.endRun();
     }
@@ -102,10 +102,10 @@ export class CommandTiming {
   /** @param count number of calls that took this time together */
   private addTime(client: Client, command: Command, elapsedMs: number, count: number): void {
     (client.caller ?? client).commandMs += elapsedMs;
-    const wholeMs = elapsedMs + this.calledMs;
+    const totalMs = elapsedMs + this.calledMs;
     this.calledMs = 0;
-    command.microseconds += wholeMs * 1000;
-    if (this.server.tracksLatency) command.recordLatency(wholeMs / count, count);
+    command.microseconds += totalMs * 1000;
+    if (this.server.tracksLatency) command.recordLatency(totalMs / count, count);
     this.server.statistics.commandMilliseconds += elapsedMs;
     if (elapsedMs > count * USUAL_WRITE_MS && command.isWrite)
       this.addSlowWrite(elapsedMs - count * USUAL_WRITE_MS);

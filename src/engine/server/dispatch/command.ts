@@ -216,7 +216,7 @@ export class Command {
   readonly isConnectionCommand: boolean;
   readonly deniedInMulti: boolean;
   /** In a transaction of a master's stream the command is never refused, postponed or suspended. */
-  readonly runsAtOnce: boolean;
+  readonly runsImmediately: boolean;
   /** False for the commands that act on a transaction instead of being queued in it. */
   readonly isQueued: boolean;
   readonly allowedWhenBusy: boolean;
@@ -231,7 +231,7 @@ export class Command {
   /** Whether the command reads and changes only the keys that {@link keys} finds. */
   readonly usesOnlyNamedKeys: boolean;
   /** False for PING, INFO, CONFIG and others whose replies reveal nothing of the dataset; see plain-replies.ts. */
-  readonly tellsOfData: boolean;
+  readonly revealsData: boolean;
 
   calls = 0;
   microseconds = 0;
@@ -240,10 +240,10 @@ export class Command {
   /** Created by the first call with `latency-tracking`. */
   latency: LatencyHistogram | null = null;
 
-  constructor(spec: CommandSpec, parent: Command | null, takeId: () => number) {
+  constructor(spec: CommandSpec, parent: Command | null, allocateId: () => number) {
     this.spec = spec;
     this.parent = parent;
-    this.id = takeId();
+    this.id = allocateId();
     this.name = spec.name;
     this.fullName = parent === null ? spec.name : `${parent.name}|${spec.name}`;
     this.nameDigest = textDigest(this.fullName);
@@ -278,7 +278,7 @@ export class Command {
       !has('blocking');
     this.isConnectionCommand = spec.group === 'connection' || spec.name.endsWith('subscribe');
     this.deniedInMulti = has('no_multi');
-    this.runsAtOnce =
+    this.runsImmediately =
       parent === null &&
       spec.subcommands === undefined &&
       spec.group !== 'scripting' &&
@@ -298,7 +298,7 @@ export class Command {
       !this.isBlocking &&
       spec.group !== 'scripting' &&
       !/^(sort|georadius)/.test(spec.name);
-    this.tellsOfData =
+    this.revealsData =
       !(GROUPS_WITHOUT_DATA.has(spec.group) || COMMANDS_WITHOUT_DATA.has(this.fullName)) ||
       COMMANDS_WITH_DATA.has(this.fullName) ||
       this.hasKeys ||
@@ -309,7 +309,7 @@ export class Command {
     this.subcommands =
       spec.subcommands === undefined
         ? null
-        : new Map(spec.subcommands.map((sub) => [sub.name, new Command(sub, this, takeId)]));
+        : new Map(spec.subcommands.map((sub) => [sub.name, new Command(sub, this, allocateId)]));
     this.subcommandList = Array.from(this.subcommands?.values() ?? []);
   }
 

@@ -8,11 +8,11 @@ import { toUpperAscii } from '../../../base/resp/ascii.js';
 import type { CommandWriter } from '../../../base/resp/command-writer.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
-import { isProxyPing } from '../clients/own-traffic.js';
-import { refusalTellsOfData, tellsOfData } from '../clients/plain-replies.js';
+import { isProxyPing } from '../clients/internal-traffic.js';
+import { refusalRevealsData, revealsData } from '../clients/plain-replies.js';
 import type { BlockedState } from '../keys/blocking.js';
 import type { Server } from '../server.js';
-import { isFatal, memoryErrorOf, storyOf } from './command-failure.js';
+import { isFatal, memoryErrorOf, describeException } from './command-failure.js';
 import { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
 import { settleInterruptedWrite } from './interrupted-write.js';
@@ -239,8 +239,11 @@ export class Dispatcher {
     const { errorCount: errorsBefore, pendingBytes: bytesBefore } = client.reply;
     this.call(client, command, request);
     const replyBytes = client.reply.pendingBytes - bytesBefore;
-    server.memory.process.note(request.end - request.start + replyBytes + COMMAND_BYTES);
-    if (client.isHidden || (command.mayBeHidden && server.clients.ownTraffic.hides(client, command, request)))
+    server.memory.process.recordAllocation(request.end - request.start + replyBytes + COMMAND_BYTES);
+    if (
+      client.isHidden ||
+      (command.mayBeHidden && server.clients.internalTraffic.hides(client, command, request))
+    )
       return this.endHidden(client, command, errorsBefore);
     if (replyBytes > server.largeReplyBytes || request.end - request.start > server.largeRequestBytes) {
       this.recordLarge(client, command, request, replyBytes);
@@ -264,7 +267,7 @@ export class Dispatcher {
     client.totalCommands++;
     client.secretArguments = null;
     this.server.clients.applications.onHiddenCommand(client, command);
-    if (client.reply.errorCount !== errorsBefore) client.replay?.noteError(command, client.reply.lastError);
+    if (client.reply.errorCount !== errorsBefore) client.replay?.recordError(command, client.reply.lastError);
   }
 
   private refusesInUnit(client: Client, command: Command, request: Request): boolean {
@@ -287,7 +290,7 @@ export class Dispatcher {
 
   /** In a durable group: counts the reply as plain if it reveals nothing of the dataset, or only confirmed writes. */
   private executeForGroup(client: Client, command: Command, request: Request): void {
-    const isPlain = !tellsOfData(client, command, request);
+    const isPlain = !revealsData(client, command, request);
     const before = client.reply.pendingBytes;
     this.execute(client, command, request);
     if (isPlain) client.plainReplyBytes += client.reply.pendingBytes - before;
@@ -346,7 +349,7 @@ export class Dispatcher {
    * @param replyStart the pending bytes of the client's output before the reply
    */
   handleException(client: Client, command: Command, error: unknown, replyStart: number): void {
-    if (isFatal(error)) this.server.stalls.noteDanger();
+    if (isFatal(error)) this.server.stalls.reportDanger();
     if (client.isTrusted || client.isScript || isFatal(error)) throw error;
     const { log } = this.server;
     const text = memoryErrorOf(error);
@@ -360,7 +363,7 @@ export class Dispatcher {
     log.warning(
       `=== REDIS BUG REPORT START: '${command.fullName}' failed, its client is disconnected; please report it ===`,
     );
-    for (const line of storyOf(error).split('\n')) log.warning(line);
+    for (const line of describeException(error).split('\n')) log.warning(line);
     log.warning('=== REDIS BUG REPORT END ===');
     this.server.clients.dismiss(client, 'its command has failed');
   }
@@ -400,8 +403,8 @@ export class Dispatcher {
         statistics.countError(client.reply.lastError, command.spec.group === 'scripting');
       this.isErrorCounted = false;
       this.accountedErrors = errorCount;
-      client.replay?.noteError(command, client.reply.lastError);
-      client.caller?.replay?.noteScriptError(command, client.reply.lastError);
+      client.replay?.recordError(command, client.reply.lastError);
+      client.caller?.replay?.recordScriptError(command, client.reply.lastError);
     }
     if (this.depth === 0) this.accountedErrors = -1;
   }
@@ -416,9 +419,9 @@ export class Dispatcher {
   }
 
   /** As {@link propagateAs}, with the arguments as strings. */
-  propagateTexts(client: Client, words: readonly string[]): void {
-    const writer = this.propagateAs(client, words.length);
-    for (const word of words) writer?.text(word);
+  propagateTexts(client: Client, args: readonly string[]): void {
+    const writer = this.propagateAs(client, args.length);
+    for (const word of args) writer?.text(word);
   }
 
   /** The running command propagates nothing, even if it changed the dataset. */
@@ -447,10 +450,10 @@ export class Dispatcher {
   propagateUnit(client: Client, separate: boolean): void {
     const { server } = this;
     if (client.replay !== null && client.replay.failure !== null) server.propagation.discardUnit();
-    server.stalls.noteBytes(server.propagation.sizeBytes);
+    server.stalls.recordBulkBytes(server.propagation.sizeBytes);
     server.propagation.endUnit(separate);
     client.lastWriteOffset = server.replicationOffset;
-    client.lastLogPosition = server.logPosition;
+    client.lastAofPosition = server.aofPosition;
   }
 
   /** Finds the command or subcommand to call, or writes an error reply. */
@@ -527,7 +530,7 @@ export class Dispatcher {
       client.command = command;
     }
     if (!isHidden) this.server.statistics.countError(text);
-    client.replay?.noteError(command, text);
+    client.replay?.recordError(command, text);
     const { reply, transaction } = client;
     const before = reply.pendingBytes;
     if (transaction !== null && command?.name === 'exec') {
@@ -537,7 +540,7 @@ export class Dispatcher {
       if (transaction !== null) transaction.failed = true;
       reply.error(text);
     }
-    if (!refusalTellsOfData(text)) client.plainReplyBytes += reply.pendingBytes - before;
+    if (!refusalRevealsData(text)) client.plainReplyBytes += reply.pendingBytes - before;
     return false;
   }
 }

@@ -16,7 +16,7 @@ export enum GateRank {
   Misconfiguration = 30,
   /** A master of a durable group that does not know whether it still is the master. */
   NotLeading = 35,
-  StalledLog = 37,
+  StalledFsync = 37,
   NotEnoughReplicas = 40,
   ReadOnlyReplica = 50,
   /** A new, empty group of `vedette serve` that waits for an operator. */

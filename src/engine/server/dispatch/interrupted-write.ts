@@ -3,16 +3,16 @@
  * so its keys are propagated as they are. If that is not possible, the replicas are fully resynchronized and the AOF is rewritten.
  */
 import type { Entry } from '../../../data/keyspace/entry.js';
-import { BlockRefused } from '../../../data/keyspace/store/blocks.js';
+import { BlockAllocationError } from '../../../data/keyspace/store/blocks.js';
 import { TypeCode } from '../../../data/keyspace/value.js';
 import type { Request } from '../../../base/resp/request.js';
 import { commandsOfKey } from '../../../data/value-types/index.js';
 import type { Client } from '../clients/client.js';
-import { DamagedValue, storyOf } from './command-failure.js';
+import { CorruptValueError, describeException } from './command-failure.js';
 import type { Command } from './command.js';
 
 /** Propagating more would hold up other clients, and need much memory when it is short. */
-const MOST_PROPAGATED_BYTES = 16 * 1024 * 1024;
+const MAX_PROPAGATED_BYTES = 16 * 1024 * 1024;
 /** These commands may write to a database other than the client's. */
 const WITH_OTHER_DATABASE: ReadonlySet<string> = new Set(['move', 'copy']);
 
@@ -30,25 +30,25 @@ export function settleInterruptedWrite(
   const keys = writtenKeys(command, request);
   if (keys.length === 0 && !command.isWrite) return;
   const isCollection = ({ exists, type }: Entry): boolean => exists && type !== TypeCode.String;
-  if (cause instanceof BlockRefused && keys.some((key) => isCollection(client.database.named(key)))) {
-    throw new DamagedValue(`Out of memory in '${command.fullName}': ${cause.message}`, { cause });
+  if (cause instanceof BlockAllocationError && keys.some((key) => isCollection(client.database.named(key)))) {
+    throw new CorruptValueError(`Out of memory in '${command.fullName}': ${cause.message}`, { cause });
   }
   keyspace.dirty++;
   const { length } = propagation;
   try {
     const bytes = keys.reduce((sum, key) => sum + tidy(client.database.named(key)), 0);
     if (!propagation.isActive) return;
-    if (keys.length > 0 && !WITH_OTHER_DATABASE.has(command.name) && bytes <= MOST_PROPAGATED_BYTES) {
+    if (keys.length > 0 && !WITH_OTHER_DATABASE.has(command.name) && bytes <= MAX_PROPAGATED_BYTES) {
       for (const key of keys) {
-        for (const words of commandsOfKey(client.database.named(key)))
-          propagation.add(client.database.index, words);
+        for (const args of commandsOfKey(client.database.named(key)))
+          propagation.add(client.database.index, args);
       }
       return;
     }
   } catch (error) {
     propagation.truncate(length);
     log.warning(
-      `The keys of '${command.fullName}' cannot be propagated: ${storyOf(error).split('\n', 1)[0]}`,
+      `The keys of '${command.fullName}' cannot be propagated: ${describeException(error).split('\n', 1)[0]}`,
     );
   }
   log.warning(

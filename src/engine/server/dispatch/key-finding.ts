@@ -9,8 +9,8 @@ import { toLowerAscii } from '../../../base/resp/ascii.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { CommandSpec, KeySpec, KeySpecFlag } from './command.js';
 
-const LONGEST_COUNT_DIGITS = 9;
-const MOST_KEPT_POSITIONS = 1024;
+const MAX_COUNT_DIGITS = 9;
+const MAX_KEPT_POSITIONS = 1024;
 const NO_FLAGS: readonly KeySpecFlag[] = [];
 
 /** The keys of one command, in order. Every search reuses the same list. */
@@ -89,14 +89,14 @@ class KeyRule {
 
 export class KeyFinder {
   private readonly rules: KeyRule[] = [];
-  private readonly ownFinder: CommandSpec['findKeys'];
+  private readonly customFinder: CommandSpec['findKeys'];
 
   /** @param withChannels shard channels count as keys, because they have slots */
   constructor(
     private readonly spec: CommandSpec,
     withChannels: boolean,
   ) {
-    this.ownFinder = spec.findKeys;
+    this.customFinder = spec.findKeys;
     for (const { flags, begin, find } of spec.keys ?? []) {
       if (begin === 'unknown' || find === 'unknown' || (flags.includes('not_key') && !withChannels)) continue;
       this.rules.push(new KeyRule(flags, begin, find));
@@ -106,9 +106,9 @@ export class KeyFinder {
   /** The list is valid until the next search of any finder. */
   find(request: Request): KeyList {
     found.count = 0;
-    if (found.positions.length > MOST_KEPT_POSITIONS) found.positions = [];
-    if (this.ownFinder !== undefined) {
-      for (const position of this.ownFinder(request) ?? []) found.positions[found.count++] = position;
+    if (found.positions.length > MAX_KEPT_POSITIONS) found.positions = [];
+    if (this.customFinder !== undefined) {
+      for (const position of this.customFinder(request) ?? []) found.positions[found.count++] = position;
       return found;
     }
     const { rules } = this;
@@ -123,7 +123,7 @@ export class KeyFinder {
   /** The command's use of each key that {@link find} returns. The list stays as it is. */
   flagsOf(request: Request): (readonly KeySpecFlag[])[] {
     const { keyFlags, keys } = this.spec;
-    if (keyFlags !== undefined || this.ownFinder !== undefined) {
+    if (keyFlags !== undefined || this.customFinder !== undefined) {
       const { positions, count } = this.find(request);
       return positions
         .slice(0, count)
@@ -144,7 +144,7 @@ export class KeyFinder {
 function countAt(request: Request, index: number): number {
   if (index >= request.count) return -1;
   const length = request.lengthOf(index);
-  let count = length === 0 || length > LONGEST_COUNT_DIGITS ? -1 : 0;
+  let count = length === 0 || length > MAX_COUNT_DIGITS ? -1 : 0;
   for (let at = request.startOf(index); count !== -1 && at < request.endOf(index); at++) {
     const digit = request.buffer[at] - 48;
     count = digit < 0 || digit > 9 ? -1 : count * 10 + digit;

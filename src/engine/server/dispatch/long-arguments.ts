@@ -21,7 +21,7 @@ export interface LongArgument {
   readonly request: Request;
   readonly key: string;
   /** Reads for a few milliseconds. True once the whole argument has been read. */
-  readOn(): boolean;
+  readSlice(): boolean;
 }
 
 interface Reading {
@@ -69,7 +69,7 @@ export class LongArguments {
   finish(client: Client): void {
     const reading = this.readings.find((each) => each.client === client);
     if (reading === undefined) return;
-    while (!reading.argument.readOn());
+    while (!reading.argument.readSlice());
     this.complete(reading);
   }
 
@@ -89,7 +89,7 @@ export class LongArguments {
     const reading = this.readings.shift();
     if (reading === undefined || this.server.suspension.isClosed) return;
     this.readings.push(reading);
-    if (reading.argument.readOn()) this.complete(reading);
+    if (reading.argument.readSlice()) this.complete(reading);
     this.schedule();
   };
 

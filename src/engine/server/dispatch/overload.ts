@@ -32,18 +32,18 @@ export class OverloadMeter {
   /** The time that {@link command} has taken beyond all others: a majority vote, weighted by time. */
   private leadMs = 0;
 
-  noteBacklog(nowMs: number): void {
+  recordBacklog(nowMs: number): void {
     this.beginWait(nowMs);
     this.hasBacklog = true;
   }
 
-  noteIdle(nowMs: number): void {
+  recordIdle(nowMs: number): void {
     if (this.hasBacklog) this.endWait(nowMs);
     this.hasBacklog = false;
   }
 
   /** Records that clients wait for the transfer of large requests such as this client's, until {@link recordTransfersEnded}. */
-  noteTransfer(nowMs: number, command: string, client: Client): void {
+  recordTransfer(nowMs: number, command: string, client: Client): void {
     this.beginWait(nowMs);
     this.hasTransfers = true;
     if (this.hasBacklog && this.leadMs > TRANSFER_LEAD_MS) return;
@@ -52,13 +52,13 @@ export class OverloadMeter {
     this.client = client;
   }
 
-  noteTransfersEnded(nowMs: number): void {
+  recordTransfersEnded(nowMs: number): void {
     if (this.hasTransfers) this.endWait(nowMs);
     this.hasTransfers = false;
   }
 
   /** A slice counts for its last command, because a slow command ends its slice. */
-  noteSlice(client: Client, elapsedMs: number): void {
+  recordSlice(client: Client, elapsedMs: number): void {
     if (client.command === null) return;
     const { fullName } = client.command;
     const isLeader = fullName === this.command;

@@ -2,7 +2,7 @@
 import type { Request } from '../../../base/resp/request.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import type { Client } from '../clients/client.js';
-import { tellsOfData } from '../clients/plain-replies.js';
+import { revealsData } from '../clients/plain-replies.js';
 import { HELLO_CHANNEL } from '../hello-channel.js';
 import type { Server } from '../server.js';
 import type { Command } from './command.js';
@@ -93,7 +93,7 @@ export class Pause {
       if (!pause.writesOnly) everything = true;
       if (pause.holdsReads) reads = true;
     }
-    if (everything || (reads && tellsOfData(client, command, request))) return true;
+    if (everything || (reads && revealsData(client, command, request))) return true;
     if (command.name === 'publish' && this.letsHelloPass(request)) return false;
     if (command.name === 'exec') return client.transaction?.hasWrites === true;
     const judged = command.effectiveCommand(request);

@@ -3,7 +3,7 @@
  * only when it is returned, so a client that has to wait leaves the rest of a batch in its input.
  */
 import { Decoded } from '../../../base/resp/request-decoder.js';
-import { MOST_HASHED_ARGUMENTS, Request } from '../../../base/resp/request.js';
+import { MAX_HASHED_ARGUMENTS, Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
 import { prefetchKeys } from './prefetch.js';
@@ -19,7 +19,7 @@ const ahead = new Request();
 export class Pipeline {
   private readonly requests = Array.from({ length: BATCH_COMMANDS }, () => {
     const request = new Request();
-    request.keyHashes = new Int32Array(MOST_HASHED_ARGUMENTS);
+    request.keyHashes = new Int32Array(MAX_HASHED_ARGUMENTS);
     return request;
   });
   private readonly commands = this.requests.map((): Command | undefined => undefined);
@@ -28,7 +28,7 @@ export class Pipeline {
   /** The number of requests that may refer to a buffer. */
   private usedCount = 0;
 
-  static take(): Pipeline {
+  static acquire(): Pipeline {
     return free.pop() ?? new Pipeline();
   }
 
@@ -62,7 +62,7 @@ export class Pipeline {
       const command = isInBatch ? this.commands[i] : server.commands.findRequested(ahead);
       position = request.end;
       if (command === undefined || !command.acceptsArgumentCount(request.count)) break;
-      if (command.runsAtOnce) continue;
+      if (command.runsImmediately) continue;
       ahead.clear();
       return command.name === 'exec' ? i - this.current - 1 : -1;
     }

@@ -4,20 +4,20 @@
  */
 import type { KeyTable } from '../../../data/keyspace/store/key-table.js';
 import type { Prefetchable } from '../../../data/keyspace/store/prefetchable.js';
-import { equalBytes } from '../../../base/resp/byte-ranges.js';
-import { MOST_HASHED_ARGUMENTS, type Request } from '../../../base/resp/request.js';
+import { equalBytes } from '../../../base/resp/buffer-operations.js';
+import { MAX_HASHED_ARGUMENTS, type Request } from '../../../base/resp/request.js';
 import type { Command } from './command.js';
 
 /** A smaller table stays in the cache by itself. */
-const FEWEST_KEYS = 4 * 1024;
+const MIN_KEYS = 4 * 1024;
 /** A shorter batch has so few keys that finding them costs more than their cache misses. */
-const FEWEST_ARGUMENTS = 11;
+const MIN_ARGUMENTS = 11;
 /** For a longer command, finding all keys costs more than prefetching its first keys gains. Its handler calls {@link prefetchAhead}. */
-const MOST_ARGUMENTS = 16 * 1024;
-const MOST_KEYS = 128;
+const MAX_ARGUMENTS = 16 * 1024;
+const MAX_KEYS = 128;
 const KEYS_AHEAD = 32;
 
-const hashes = new Int32Array(MOST_KEYS);
+const hashes = new Int32Array(MAX_KEYS);
 
 /** The hashes of the keys stay in the requests for the lookups. A wrong guess only costs time. */
 export function prefetchKeys(
@@ -28,9 +28,9 @@ export function prefetchKeys(
 ): void {
   let argumentCount = 0;
   for (let i = 0; i < count; i++) argumentCount += requests[i].count;
-  if (argumentCount < FEWEST_ARGUMENTS || argumentCount > MOST_ARGUMENTS) return;
+  if (argumentCount < MIN_ARGUMENTS || argumentCount > MAX_ARGUMENTS) return;
   if (count > 1 && prefetchMembers(table, requests, count)) return;
-  if (table.size < FEWEST_KEYS) return;
+  if (table.size < MIN_KEYS) return;
   let found = 0;
   for (let i = 0; i < count; i++) {
     const request = requests[i];
@@ -38,11 +38,11 @@ export function prefetchKeys(
     const command = commands[i]?.calledBy(request);
     if (command === undefined || keyHashes === null || !command.acceptsArgumentCount(request.count)) continue;
     const keys = command.keys.find(request);
-    for (let k = 0; k < keys.count && found < MOST_KEYS; k++) {
+    for (let k = 0; k < keys.count && found < MAX_KEYS; k++) {
       const index = keys.positions[k];
       const hash = table.hashOfBytes(buffer, request.startOf(index), request.endOf(index));
       hashes[found++] = hash;
-      if (index >= MOST_HASHED_ARGUMENTS) continue;
+      if (index >= MAX_HASHED_ARGUMENTS) continue;
       keyHashes[index] = hash;
       request.hashedKeys |= 1 << index;
     }
@@ -57,7 +57,7 @@ export function prefetchAhead(
   index: number,
   step = 1,
 ): void {
-  if (index < MOST_KEYS || index % KEYS_AHEAD >= step || !table || table.size < FEWEST_KEYS) return;
+  if (index < MAX_KEYS || index % KEYS_AHEAD >= step || !table || table.size < MIN_KEYS) return;
   let found = 0;
   for (let i = index; i < Math.min(index + KEYS_AHEAD, request.count); i += step)
     hashes[found++] = table.hashOfBytes(request.buffer, request.startOf(i), request.endOf(i));
@@ -75,7 +75,7 @@ function prefetchMembers(table: KeyTable, requests: readonly Request[], count: n
   if (second.lengthOf(1) !== length || !equalBytes(buffer, start, second.buffer, second.startOf(1), length))
     return false;
   const members = table.membersOf(buffer, start, start + length);
-  if (members === null || members.size < FEWEST_KEYS) return false;
+  if (members === null || members.size < MIN_KEYS) return false;
   let found = 0;
   for (; found < count && requests[found].count > 2; found++) {
     const request = requests[found];

@@ -7,7 +7,7 @@
  *
  * Sinks only append to their buffers here. The order in which the buffers are written is that of before-replies.ts.
  */
-import { withView } from '../../../base/resp/byte-ranges.js';
+import { withView } from '../../../base/resp/buffer-operations.js';
 import { CommandWriter, encodeCommands } from '../../../base/resp/command-writer.js';
 import { Request } from '../../../base/resp/request.js';
 import { UNSHARED_BUFFERS, type HeldRange, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
@@ -43,8 +43,8 @@ export interface UnitOwner {
 
 const MULTI = withView(encodeCommands([['MULTI']]));
 const EXEC = withView(encodeCommands([['EXEC']]));
-const MOST_KEPT_COMMANDS = 4096;
-const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
+const MAX_KEPT_COMMANDS = 4096;
+const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class Propagation {
   /** The audience of the commands that are added now. */
@@ -67,7 +67,7 @@ export class Propagation {
   private heldBytes = 0;
 
   constructor(memory = UNSHARED_BUFFERS) {
-    this.writer = new CommandWriter(LARGEST_KEPT_BYTES, memory);
+    this.writer = new CommandWriter(MAX_KEPT_BYTES, memory);
   }
 
   addSink(sink: PropagationSink): void {
@@ -110,8 +110,8 @@ export class Propagation {
   }
 
   /** As {@link begin}, with the arguments as strings. */
-  add(databaseIndex: number, words: readonly string[]): void {
-    if (this.next(databaseIndex)) this.writer.words(words);
+  add(databaseIndex: number, args: readonly string[]): void {
+    if (this.next(databaseIndex)) this.writer.words(args);
   }
 
   /** As {@link begin}, for a command that is propagated as it was sent. */
@@ -144,7 +144,7 @@ export class Propagation {
     const { sinks, count } = this;
     this.starts[count] = this.writer.length;
     for (let i = 0; i < sinks.length; i++) this.send(sinks[i], count, separate && !isMarked);
-    if (this.observer !== null) this.show(this.observer);
+    if (this.observer !== null) this.notifyObserver(this.observer);
     this.discardUnit();
   }
 
@@ -174,7 +174,7 @@ export class Propagation {
 
   /** Forgets the collected commands. */
   discardUnit(): void {
-    if (this.count > MOST_KEPT_COMMANDS) {
+    if (this.count > MAX_KEPT_COMMANDS) {
       this.starts = [];
       this.databaseIndexes = [];
       this.audiences = [];
@@ -209,7 +209,7 @@ export class Propagation {
     return true;
   }
 
-  private show(observer: PropagationObserver): void {
+  private notifyObserver(observer: PropagationObserver): void {
     for (let i = 0; i < this.count; i++) {
       const held = this.heldAt(i);
       if (held !== undefined) observer.onPropagated(held.shared.bytes, held.start, held.end);

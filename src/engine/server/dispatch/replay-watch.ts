@@ -64,7 +64,7 @@ export class ReplayWatch {
   }
 
   /** Called when a command of the client has failed or was refused. */
-  noteError(command: Command | null, text: string): void {
+  recordError(command: Command | null, text: string): void {
     const name = command?.fullName ?? '<unknown>';
     // Masters before Redis 7.0 pass on a script that has written and then failed. It fails here in the same way.
     const isExpected =
@@ -82,7 +82,7 @@ export class ReplayWatch {
   }
 
   /** Called when a command of the client's script has failed or was refused. The script may catch the error. */
-  noteScriptError(command: Command | null, text: string): void {
+  recordScriptError(command: Command | null, text: string): void {
     const name = command?.fullName ?? '<unknown>';
     if (this.stops && !isDataError(name, text)) this.report({ commandName: name, text }, true);
   }

@@ -6,10 +6,10 @@
  * until the queue is empty again. Durations come from command-timing.ts, so the usual path reads no further clock.
  */
 import type { Timer } from '../../../base/platform/platform.js';
-import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
-import { tellsOfData } from '../clients/plain-replies.js';
+import { revealsData } from '../clients/plain-replies.js';
 import type { Server } from '../server.js';
 import type { CommandTiming } from './command-timing.js';
 import type { Command } from './command.js';
@@ -25,9 +25,9 @@ const SLICE_MS = 2;
  * A handshake or the replacement of a file needs many turns, and must not wait for a slow command in each of them. So data commands back
  * off after a long turn, for this fraction of its time.
  */
-const REST_SHARE = 1 / 20;
-const SHORTEST_REST_MS = 1;
-const LONGEST_REST_MS = 50;
+const BACKOFF_SHARE = 1 / 20;
+const MIN_BACKOFF_MS = 1;
+const MAX_BACKOFF_MS = 50;
 
 /** Members and monitoring tools share one list, so that their INFO does not wait behind that of applications. Unknown commands have no key. */
 type ListKey = Command | 'monitoring' | undefined;
@@ -53,7 +53,7 @@ export class RunQueue {
   private readonly data: ClientQueue = new FairQueue();
   private isScheduled = false;
   private isClosed = false;
-  private rest: Timer | null = null;
+  private backoff: Timer | null = null;
   private spentMs = 0;
   /** The client that was taken from the queue, and its list if that is one of control commands. */
   private served: Client | null = null;
@@ -89,7 +89,7 @@ export class RunQueue {
     const elapsedMs = this.timing.lastTimeMs - this.sliceBeganMs;
     this.spentMs += elapsedMs;
     if (!this.isActive && this.spentMs >= TURN_MS) this.schedule();
-    if (this.isActive && !client.isHidden) this.meter.noteSlice(client, elapsedMs);
+    if (this.isActive && !client.isHidden) this.meter.recordSlice(client, elapsedMs);
   }
 
   /**
@@ -101,7 +101,7 @@ export class RunQueue {
     if (client.kind === 'replica') return false;
     const command = named?.calledBy(request);
     if (!isControl(client, command, request)) {
-      this.meter.noteBacklog(this.server.steadyNowMs);
+      this.meter.recordBacklog(this.server.steadyNowMs);
       client.waitList = this.data.add(command, client);
       if (this.mayServeData) this.schedule();
       return true;
@@ -139,11 +139,11 @@ export class RunQueue {
 
   close(): void {
     this.isClosed = true;
-    this.rest?.cancel();
+    this.backoff?.cancel();
   }
 
   private get mayServeData(): boolean {
-    return !this.isThrottled && this.rest === null;
+    return !this.isThrottled && this.backoff === null;
   }
 
   private addControl(client: Client, key: ListKey): void {
@@ -169,7 +169,7 @@ export class RunQueue {
     // Control replies, and those that the replicas have just confirmed, must not wait for another slow command.
     this.flushUnlessClosed();
     const isDataDue = this.mayServeData && this.spentMs < TURN_MS && this.data.size > 0;
-    if (isDataDue && !this.barriers.takeExtraPoll(platform.clock.monotonicMs())) {
+    if (isDataDue && !this.barriers.needsExtraPoll(platform.clock.monotonicMs())) {
       sharedLinks.isReading = true;
       this.serve(this.data);
       sharedLinks.isReading = false;
@@ -215,11 +215,11 @@ export class RunQueue {
     this.spentMs = 0;
     // The readers of a replica get no more time than the stream, for which the master's clients wait.
     this.streamBudgetMs = Math.max(this.streamBudgetMs, spentMs);
-    const restMs = Math.min(spentMs * REST_SHARE, LONGEST_REST_MS);
-    if (control.size > 0) this.meter.noteBacklog(server.steadyNowMs);
-    else if (data.size === 0) this.meter.noteIdle(server.steadyClock.nowMs());
-    const wasSlow = restMs >= SHORTEST_REST_MS;
-    if (data.size > 0 && wasSlow) this.rest ??= server.platform.timers.after(restMs, this.endRest);
+    const backoffMs = Math.min(spentMs * BACKOFF_SHARE, MAX_BACKOFF_MS);
+    if (control.size > 0) this.meter.recordBacklog(server.steadyNowMs);
+    else if (data.size === 0) this.meter.recordIdle(server.steadyClock.nowMs());
+    const wasSlow = backoffMs >= MIN_BACKOFF_MS;
+    if (data.size > 0 && wasSlow) this.backoff ??= server.platform.timers.after(backoffMs, this.endBackoff);
     // The input that has arrived during a slow command is queued too, because it is not read in the order of its arrival.
     if (control.size > 0 || (this.mayServeData && (data.size > 0 || wasSlow))) return this.schedule();
     if (!this.mayServeData) return;
@@ -228,8 +228,8 @@ export class RunQueue {
     data.reset();
   }
 
-  private readonly endRest = (): void => {
-    this.rest = null;
+  private readonly endBackoff = (): void => {
+    this.backoff = null;
     this.schedule();
   };
 }
@@ -241,7 +241,7 @@ export class RunQueue {
 function isControl(client: Client, command: Command | undefined, request: Request): boolean {
   if ((client.isHidden && !client.isImportingSlots) || command === undefined || command.allowedWhenBusy)
     return true;
-  return command.parent?.name === 'session' || !tellsOfData(client, command, request);
+  return command.parent?.name === 'session' || !revealsData(client, command, request);
 }
 
 /** A monitoring tool names itself at the end of its HELLO. */

@@ -6,7 +6,7 @@
  * was in flight when another master was lost, has broken an invariant, or is a script that takes much memory. With `watchdog-period` a file
  * names the command, too.
  */
-import { PULSE_FILE, STALL_FILE } from '../../../failover/stalled-command.js';
+import { HEARTBEAT_FILE, STALL_FILE } from '../../../failover/stalled-command.js';
 import type { Watchdog } from '../../../base/platform/platform.js';
 import { systemErrorText } from '../../../base/platform/system-errors.js';
 import type { Request } from '../../../base/resp/request.js';
@@ -24,7 +24,7 @@ const GREEDY_BYTES = 16 * 1024 * 1024;
 /** From this size on, copying or writing data may take long enough to look like a frozen server. */
 const BULK_BYTES = 8 * 1024 * 1024;
 /** The minimum `watchdog-period`, as in Redis. */
-const LEAST_PERIOD_MS = 200;
+const MIN_PERIOD_MS = 200;
 
 /** A proxy sends these commands itself when it sets up a link, so they do not count among the commands that it has resent. */
 const SETUP_COMMANDS: ReadonlySet<string> = new Set(
@@ -60,7 +60,7 @@ export class StallWatch {
   constructor(private readonly server: Server) {}
 
   /** Whether the members give a slow command more time than any other silence. They learn of it only from the watchdog. */
-  get excusesSlowCommands(): boolean {
+  get toleratesSlowCommands(): boolean {
     return this.hasBusyTimeout && this.watchdog !== null;
   }
 
@@ -71,10 +71,10 @@ export class StallWatch {
       this.close();
       if (periodMs === 0) return;
       const path = platform.disk.absolutePath(STALL_FILE);
-      const pulsePath = platform.disk.absolutePath(PULSE_FILE);
+      const heartbeatPath = platform.disk.absolutePath(HEARTBEAT_FILE);
       const onError = (error: Error): void =>
         log.warning(`The watchdog has failed: ${systemErrorText(error)}`);
-      const options = { path, pulsePath, periodMs: Math.max(periodMs, LEAST_PERIOD_MS), onError };
+      const options = { path, heartbeatPath, periodMs: Math.max(periodMs, MIN_PERIOD_MS), onError };
       this.watchdog = platform.processes.startWatchdog?.(options) ?? null;
     });
   }
@@ -87,9 +87,9 @@ export class StallWatch {
   /** Writes from the AOF or from the master have completed once before. So they do not count as a stall, however long they take. */
   setReplaying(isReplaying: boolean): void {
     if (this.watchdog === null || this.client !== null || this.bulkSinceMs !== null) return;
-    this.watchdog.setPulsing(isReplaying);
+    this.watchdog.setHeartbeating(isReplaying);
     if (isReplaying) this.beganMs = this.server.dispatcher.timing.lastTimeMs;
-    else this.noteDuration();
+    else this.recordDuration();
   }
 
   /**
@@ -97,29 +97,29 @@ export class StallWatch {
    * of work. Writing the AOF within a slice is left out, because a blocked disk must not look like work.
    */
   setExecuting(isExecuting: boolean): void {
-    if (this.watchdog !== null && this.bulkSinceMs === null) this.watchdog.setPulsing(isExecuting);
+    if (this.watchdog !== null && this.bulkSinceMs === null) this.watchdog.setHeartbeating(isExecuting);
   }
 
   endSlice(beganMs: number, endMs: number): void {
     this.setExecuting(false);
-    if (endMs - beganMs >= SLOW_MS && endMs > this.lastSlow.endMs) this.noteDuration(beganMs, endMs);
+    if (endMs - beganMs >= SLOW_MS && endMs > this.lastSlow.endMs) this.recordDuration(beganMs, endMs);
   }
 
   /** Called when bytes are about to be copied or written outside a command. If they are many, the rest of this turn counts as slow work. */
-  noteBytes(bytes: number): void {
+  recordBulkBytes(bytes: number): void {
     if (bytes < BULK_BYTES || this.watchdog === null || this.bulkSinceMs !== null) return;
     const { server } = this;
     // The slow work is dated from the start of the turn, because the command that produced the bytes is part of the same silence.
     this.bulkSinceMs = server.steadyClock.toMonotonic(server.steadyNowMs);
-    this.watchdog.setPulsing(true);
+    this.watchdog.setHeartbeating(true);
     server.scheduleTurnEnd();
   }
 
   private readonly endBulk = (): void => {
     if (this.bulkSinceMs === null) return;
-    this.noteDuration(this.bulkSinceMs, this.server.platform.clock.monotonicMs());
+    this.recordDuration(this.bulkSinceMs, this.server.platform.clock.monotonicMs());
     this.bulkSinceMs = null;
-    this.watchdog?.setPulsing(false);
+    this.watchdog?.setHeartbeating(false);
   };
 
   /** Returns true if {@link end} must follow. */
@@ -138,7 +138,7 @@ export class StallWatch {
       if (client.user.name !== this.userName)
         this.userDigest = textDigest((this.userName = client.user.name));
       this.digest = commandDigest(this.userDigest, client, command, request);
-      this.noteFamily(client, command, request);
+      this.recordFamily(client, command, request);
     }
     if (client.suspectCommands > 0 && !SETUP_COMMANDS.has(this.name)) {
       client.suspectCommands--;
@@ -149,7 +149,7 @@ export class StallWatch {
   }
 
   /** A transaction belongs to the family of the command that it is running. */
-  noteFamily(client: Client, command: Command, request: Request): void {
+  recordFamily(client: Client, command: Command, request: Request): void {
     if (this.watchdog === null || client !== this.client) return;
     this.runsEval = command.digestKind === DigestKind.Eval;
     this.family = familyDigest(this.userDigest, command, request);
@@ -157,7 +157,7 @@ export class StallWatch {
   }
 
   /** Called when a script with this SHA-1 begins. */
-  noteScript(sha: string): void {
+  recordScript(sha: string): void {
     if (this.client === null || !this.runsEval) return;
     const digest = this.name === 'exec' ? this.digest : withScript(this.digest, sha);
     this.watchdog?.setDigests(digest, withScript(this.family, sha));
@@ -166,26 +166,26 @@ export class StallWatch {
   /** Called now and then by a command that takes long. */
   check(): void {
     if (this.slowAtMs !== Infinity && this.server.platform.clock.monotonicMs() >= this.slowAtMs)
-      this.noteSlow();
+      this.reportSlow();
   }
 
   /** As {@link check}, with a time that has been read anyway. */
   checkAt(monotonicMs: number): void {
-    if (monotonicMs >= this.slowAtMs) this.noteSlow();
+    if (monotonicMs >= this.slowAtMs) this.reportSlow();
   }
 
-  noteSlow(): void {
+  reportSlow(): void {
     if (this.client !== null && this.slowAtMs !== Infinity) this.announce(this.client, true);
     this.slowAtMs = Infinity;
   }
 
   /** @param bytes the memory that the running script has taken, or is about to take */
-  noteScriptMemory(bytes: number): void {
-    if (bytes >= GREEDY_BYTES) this.noteDanger();
+  recordScriptMemory(bytes: number): void {
+    if (bytes >= GREEDY_BYTES) this.reportDanger();
   }
 
   /** Reports that the command may kill the process at any time. */
-  noteDanger(): void {
+  reportDanger(): void {
     const { client } = this;
     if (client === null || client.proxiedAddress === null || this.isDangerous) return;
     this.isDangerous = true;
@@ -196,7 +196,7 @@ export class StallWatch {
   end(): void {
     if (this.server.suspension.isActive) return;
     this.check();
-    if (this.client !== null) this.noteDuration();
+    if (this.client !== null) this.recordDuration();
     this.watchdog?.leave();
     this.client = null;
     this.slowAtMs = Infinity;
@@ -212,7 +212,7 @@ export class StallWatch {
     if (!announced.isSlow) send(announced.client, '-');
   }
 
-  private noteDuration(beganMs = this.beganMs, endMs = this.server.dispatcher.timing.lastTimeMs): void {
+  private recordDuration(beganMs = this.beganMs, endMs = this.server.dispatcher.timing.lastTimeMs): void {
     if (endMs - beganMs < SLOW_MS) return;
     this.lastSlow.durationMs = endMs - beganMs;
     this.lastSlow.endMs = endMs;

@@ -8,7 +8,7 @@
  * A master with a busy timeout suspends a script before `busy-reply-threshold`, so that SCRIPT KILL reaches it. Other commands
  * then wait until that threshold, as if the script still blocked the server.
  */
-import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import type { Request } from '../../../base/resp/request.js';
 import type { Client } from '../clients/client.js';
 import type { Command } from './command.js';
@@ -24,7 +24,10 @@ const CONNECTION_COMMANDS: ReadonlySet<string> = new Set(
 );
 
 /** A held command of these users would block the health checks behind it. */
-const PROBING_USERS: ReadonlySet<string> = new Set([`${OWN_USER_PREFIX}member`, `${OWN_USER_PREFIX}proxy`]);
+const PROBING_USERS: ReadonlySet<string> = new Set([
+  `${INTERNAL_USER_PREFIX}member`,
+  `${INTERNAL_USER_PREFIX}proxy`,
+]);
 
 export class Suspension implements Gate {
   readonly rank = GateRank.Busy;
@@ -36,7 +39,7 @@ export class Suspension implements Gate {
   private readonly held = new Set<Client>();
   private closed = false;
   /** The rest of the transaction in which the suspended command runs. */
-  private rest: (() => void) | null = null;
+  private continuation: (() => void) | null = null;
   private waiting: (() => void)[] = [];
 
   constructor(private readonly server: Server) {}
@@ -58,7 +61,7 @@ export class Suspension implements Gate {
   get thresholdMs(): number {
     const { config, stalls, role } = this.server;
     const replyThresholdMs = config.values['busy-reply-threshold'];
-    const isEarly = stalls.excusesSlowCommands && role === 'master';
+    const isEarly = stalls.toleratesSlowCommands && role === 'master';
     return isEarly ? Math.min(replyThresholdMs, EARLY_SUSPENSION_MS) : replyThresholdMs;
   }
 
@@ -66,7 +69,7 @@ export class Suspension implements Gate {
   begin(client: Client): void {
     this.active = true;
     this.isRefusing = this.thresholdMs === this.server.config.values['busy-reply-threshold'];
-    this.server.stalls.noteSlow();
+    this.server.stalls.reportSlow();
     // Inside EXEC the replies to the earlier commands are already written.
     if (this.server.dispatcher.deniesBlocking) client.mayHaveHalfReply = true;
     this.server.dispatcher.keepUnitOpen();
@@ -75,7 +78,7 @@ export class Suspension implements Gate {
   }
 
   /** Called after each slice of the suspended command. */
-  noteElapsed(elapsedMs: number): void {
+  recordElapsed(elapsedMs: number): void {
     if (this.isRefusing || elapsedMs < this.server.config.values['busy-reply-threshold']) return;
     this.isRefusing = true;
     this.releaseHeld();
@@ -95,12 +98,12 @@ export class Suspension implements Gate {
 
   /** The suspended command has replied. Continues the unit with the rest of the transaction, or ends it. */
   end(client: Client): void {
-    const { server, rest } = this;
+    const { server, continuation } = this;
     this.active = false;
-    this.rest = null;
+    this.continuation = null;
     server.gates.remove(this);
     server.blocking.release(client);
-    rest?.();
+    continuation?.();
     // The continuation may have been suspended as well.
     server.stalls.end();
     server.dispatcher.endSuspended(client);
@@ -112,8 +115,8 @@ export class Suspension implements Gate {
   }
 
   /** Executes the rest of a transaction after the suspended command, as part of the same unit. */
-  continueWith(rest: () => void): void {
-    this.rest = rest;
+  continueWith(continuation: () => void): void {
+    this.continuation = continuation;
   }
 
   /** Calls back when no command is suspended any more. */
@@ -123,7 +126,7 @@ export class Suspension implements Gate {
 
   refusal(client: Client, command: Command, request: Request): string | null {
     if (command.allowedWhenBusy) return null;
-    if (PROBING_USERS.has(client.user.name) && this.server.stalls.excusesSlowCommands)
+    if (PROBING_USERS.has(client.user.name) && this.server.stalls.toleratesSlowCommands)
       return isHarmless(command, request) ? null : this.busyText;
     return this.isRefusing ? this.busyText : null;
   }

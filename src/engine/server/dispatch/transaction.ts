@@ -8,7 +8,7 @@ import type { Command } from './command.js';
 
 /** The buffers of ended transactions, because a new one costs more than a short transaction. */
 const freeWriters: CommandWriter[] = [];
-const MOST_FREE_WRITERS = 16;
+const MAX_FREE_WRITERS = 16;
 
 export class Transaction {
   readonly commands: Command[] = [];
@@ -23,7 +23,7 @@ export class Transaction {
   allowedWhenStale = true;
   allowedWhileLoading = true;
   /** Whether the reply to any queued command reveals something of the dataset. */
-  tellsOfData = false;
+  revealsData = false;
   /** Bytes of the queued arguments, for `multi-mem` of CLIENT LIST. */
   queuedBytes = 0;
   /** The argument of the last queued SELECT, in whose database the next command will run. */
@@ -46,7 +46,7 @@ export class Transaction {
     if (judged.deniedWhenOutOfMemory) this.hasMemoryConsumers = true;
     if (!judged.allowedWhenStale) this.allowedWhenStale = false;
     if (!judged.allowedWhileLoading) this.allowedWhileLoading = false;
-    if (command.tellsOfData) this.tellsOfData = true;
+    if (command.revealsData) this.revealsData = true;
     if (command.name === 'select') this.selectedDatabase = parseSafeInteger(request.text(1));
     this.queuedBytes += request.argumentBytes;
   }
@@ -71,7 +71,7 @@ export class Transaction {
   release(): void {
     this.request.clear();
     if (this.held !== null) for (const { shared } of this.held.values()) shared.release();
-    if (freeWriters.length < MOST_FREE_WRITERS) freeWriters.push(this.writer.clear());
+    if (freeWriters.length < MAX_FREE_WRITERS) freeWriters.push(this.writer.clear());
   }
 
   private keep({ buffer, start, end, shared }: Request): void {

@@ -42,12 +42,12 @@ export class WriteBarriers {
   }
 
   /** Called when a client has sent input that waits, or is incomplete. */
-  noteUnexecutedInput(): void {
+  recordUnexecutedInput(): void {
     this.neededPolls = POLLS_AFTER_INPUT;
   }
 
   /** Whether data commands must wait for another poll, which shows the rest of this round's input and the closes behind it. */
-  takeExtraPoll(nowMs: number): boolean {
+  needsExtraPoll(nowMs: number): boolean {
     if (this.extraPolls === 0) this.pollingSinceMs = nowMs;
     const isOver = this.extraPolls === MAX_EXTRA_POLLS || nowMs - this.pollingSinceMs >= this.pollingLimitMs;
     if (this.neededPolls === 0 || isOver) return false;

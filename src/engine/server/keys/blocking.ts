@@ -142,7 +142,7 @@ export class Blocking {
       this.server.dispatcher.countUnblocked(client, client.blocked);
       // Only a push message could be among the output besides this reply.
       const getsMessages = client.subscriptions !== null || client.tracking !== null || client.isMonitor;
-      if (client.blocked.command?.tellsOfData === false && !getsMessages) {
+      if (client.blocked.command?.revealsData === false && !getsMessages) {
         client.plainReplyBytes = client.reply.pendingBytes;
       }
     }

@@ -122,7 +122,7 @@ export class KeyHolds {
   }
 
   /** Records a change of a key. */
-  noteChange(database: Database, key: string): void {
+  recordChange(database: Database, key: string): void {
     const hold = this.held.get(key);
     if (hold !== undefined && hold.database === database) hold.isChanged = true;
   }

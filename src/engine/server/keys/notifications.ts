@@ -4,10 +4,10 @@ import type { ServerConfig } from '../../../base/config/server-config.js';
 import type { Entry } from '../../../data/keyspace/entry.js';
 import { KEY_MISS, type KeyEvent } from '../../../data/keyspace/key-events.js';
 import type { Keyspace } from '../../../data/keyspace/keyspace.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { Origin, type PubSub } from '../pubsub.js';
 
-const LONGEST_KEY_IN_CHANNEL = LONGEST_STRING_BYTES - 64;
+const MAX_KEY_LENGTH_IN_CHANNEL = MAX_STRING_BYTES - 64;
 
 const CHANNELS = KeyspaceEvents.Keyspace | KeyspaceEvents.Keyevent;
 
@@ -39,16 +39,16 @@ export class Notifications {
   /** Publishes an event of an enabled class on the enabled channels. */
   publish(entry: Entry, event: KeyEvent): void {
     const { pubsub } = this;
-    if (!pubsub.hasListeners && pubsub.kept?.isOn !== true) return;
+    if (!pubsub.hasListeners && pubsub.retained?.isOn !== true) return;
     const classes = this.keyspace.notifiedClasses;
     const { key, database } = entry;
     // The events of a hidden slot, or of a slot that has migrated away, are published by the slot's owner.
     const isOfMove = this.isMoving || this.keyspace.hiddenSlots?.hasKey(key) === true || this.isForeign(key);
     // A key miss is not retained, because a read must add nothing to the replication stream.
-    let origin = event === KEY_MISS ? Origin.Unkept : Origin.Kept;
+    let origin = event === KEY_MISS ? Origin.Unretained : Origin.Retained;
     if (isOfMove && this.keyspace.slotIndex !== null) origin = Origin.Move;
     // For a key of nearly the maximum length the name of the channel would exceed the maximum length of a string.
-    if ((classes & KeyspaceEvents.Keyspace) !== 0 && key.length <= LONGEST_KEY_IN_CHANNEL)
+    if ((classes & KeyspaceEvents.Keyspace) !== 0 && key.length <= MAX_KEY_LENGTH_IN_CHANNEL)
       this.send(`__keyspace@${database.index}__:${key}`, event.name, origin);
     if ((classes & KeyspaceEvents.Keyevent) !== 0)
       this.send(`__keyevent@${database.index}__:${event.name}`, key, origin);
@@ -56,8 +56,9 @@ export class Notifications {
 
   /** @param origin `Retained` if the event may be retained */
   private send(channel: string, text: string, origin: Origin): void {
-    const { kept } = this.pubsub;
-    const isUnkept = origin === Origin.Kept && !(kept?.isOn === true && kept.keepEvent(channel, text));
-    this.pubsub.publish(channel, text, isUnkept ? Origin.Unkept : origin);
+    const { retained } = this.pubsub;
+    const isUnretained =
+      origin === Origin.Retained && !(retained?.isOn === true && retained.retainEvent(channel, text));
+    this.pubsub.publish(channel, text, isUnretained ? Origin.Unretained : origin);
   }
 }

@@ -12,7 +12,7 @@ export interface TargetCopies {
   /** Whether the key has changed here, so that MIGRATE must replace or delete the copy even if the key does not exist. */
   isPinned(key: string): boolean;
   /** Records that MIGRATE has sent this key but keeps it, because it does not know whether the target has stored it. */
-  noteUnsettled(key: string, targetId: string | null): void;
+  markUnsettled(key: string, targetId: string | null): void;
   /** The node to which the key's slot is migrating; null: there is none. */
   targetIdOf(key: string): string | null;
   /** Whether the client is a former target that sends its copy back, in which case this node's state of the key prevails. */
@@ -20,9 +20,9 @@ export interface TargetCopies {
   /** The copies to remove now; null if there are none, or if their targets cannot be reached. */
   nextRemoval(): CopyRemoval | null;
   /** Records that the key was changed or deleted. @param isHeld MIGRATE is sending it */
-  noteChange(key: string, isHeld: boolean): void;
+  onKeyChanged(key: string, isHeld: boolean): void;
   /** Records that the target has the last state of the key. Called before the key is deleted here. */
-  noteMoved(key: string): void;
+  onKeyMoved(key: string): void;
 }
 
 /** The keys of one slot of which a target may have copies. */

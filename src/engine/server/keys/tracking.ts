@@ -58,7 +58,7 @@ export interface TrackingContext {
 }
 
 /** Number of keys removed in one round while the table is too large. It grows with each round that was not enough. */
-const FORGOTTEN_AT_ONCE = 100;
+const KEYS_EVICTED_PER_ROUND = 100;
 
 export class Tracking implements Gate {
   /** This gate has the first rank, because it must see every command. It refuses none. */
@@ -250,7 +250,7 @@ export class Tracking implements Gate {
 
   private forgetSurplus(): void {
     const maxKeys = this.server.maxKeys();
-    let effort = FORGOTTEN_AT_ONCE * (this.roundsAboveLimit + 1);
+    let effort = KEYS_EVICTED_PER_ROUND * (this.roundsAboveLimit + 1);
     if (maxKeys === 0 || this.readers.size <= maxKeys) {
       this.roundsAboveLimit = 0;
       return;

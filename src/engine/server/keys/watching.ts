@@ -116,9 +116,10 @@ export class Watching {
 
 /** Whether a client is among the watchers of a key. Both lists would have it, so the search ends with the shorter one. */
 function isWatching(client: Client, first: WatchedKey | null): boolean {
-  for (let own = client.watched, other = first; own !== null && other !== null;) {
-    if (other.client === client || (own.key === other.key && own.database === other.database)) return true;
-    own = own.earlier;
+  for (let clientKey = client.watched, other = first; clientKey !== null && other !== null;) {
+    if (other.client === client || (clientKey.key === other.key && clientKey.database === other.database))
+      return true;
+    clientKey = clientKey.earlier;
     other = other.next;
   }
   return false;

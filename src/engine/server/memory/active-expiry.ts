@@ -14,12 +14,12 @@ const STEPS_PER_SLICE = 1600;
 const MORE_STEPS_PER_SLICE = 128;
 /** A write can cause two steps: one finds the key, and one deletes it. */
 const STEPS_PER_WRITE = 2;
-const MOST_STEPS_FOR_WRITES = 64 * 1024;
+const MAX_STEPS_FOR_WRITES = 64 * 1024;
 
 /** One kind of things that expire: keys, fields of hashes, or message ids of streams. */
 interface Kind {
   /** Returns the number of steps; less than `maxSteps` if nothing is due any more. */
-  readonly expireDue: (database: Database, mostSteps: number) => number;
+  readonly expireDue: (database: Database, maxSteps: number) => number;
   nextDatabase: number;
 }
 
@@ -50,7 +50,7 @@ export class ActiveExpiry {
     const steps =
       STEPS_PER_SLICE +
       (this.effort() - 1) * MORE_STEPS_PER_SLICE +
-      Math.min(writes * STEPS_PER_WRITE, MOST_STEPS_FOR_WRITES);
+      Math.min(writes * STEPS_PER_WRITE, MAX_STEPS_FOR_WRITES);
     let hasWork = this.expire(this.producers, steps);
     if (keyspace.expiryMode === 'delete') {
       hasWork = this.expire(this.keys, steps) || hasWork;
@@ -61,13 +61,13 @@ export class ActiveExpiry {
   }
 
   /** Returns true if work may be left. The next slice then begins with the next database. */
-  private expire(kind: Kind, mostSteps: number): boolean {
+  private expire(kind: Kind, maxSteps: number): boolean {
     const { databases } = this.keyspace;
     let steps = 0;
-    for (let i = 0; i < databases.length && steps < mostSteps; i++) {
-      steps += kind.expireDue(databases[kind.nextDatabase], mostSteps - steps);
+    for (let i = 0; i < databases.length && steps < maxSteps; i++) {
+      steps += kind.expireDue(databases[kind.nextDatabase], maxSteps - steps);
       kind.nextDatabase = (kind.nextDatabase + 1) % databases.length;
     }
-    return steps >= mostSteps;
+    return steps >= maxSteps;
   }
 }

@@ -9,7 +9,7 @@
 import type { Keyspace } from '../../../data/keyspace/keyspace.js';
 import {
   blockCounts,
-  dropKeptBlocks,
+  dropCachedBlocks,
   freePostponedBlocks,
   useRegions,
 } from '../../../data/keyspace/store/blocks.js';
@@ -31,10 +31,10 @@ const ALLOWED_HOLE_SHARE = 1 / 8;
 /** A full cache may have more holes, because it soon fills them, and moving blocks would raise its peak memory. */
 const FULL_CACHE_FACTOR = 3;
 /** Holes that last for this many checks are not about to be filled again. */
-const PATIENT_CHECKS = 10;
+const CHECKS_BEFORE_RETIRING = 10;
 /** The fraction of the data that may exist at both its old and its new location at the same time. */
 const MOVED_SHARE = 1 / 16;
-const MOST_GARBAGE_BYTES = 32 * MIB;
+const MAX_GARBAGE_BYTES = 32 * MIB;
 
 export class Compaction {
   /** The records that were moved, for INFO. */
@@ -67,7 +67,7 @@ export class Compaction {
   }
 
   /** For the only server of a process: takes over the memory of all blocks. */
-  ownProcess(): void {
+  manageProcessMemory(): void {
     useRegions((this.regions = new Regions()));
   }
 
@@ -104,7 +104,7 @@ export class Compaction {
       this.moveBlocks()
     )
       this.schedule();
-    if (blockCounts.garbageBytes < MOST_GARBAGE_BYTES || this.regions === null) return;
+    if (blockCounts.garbageBytes < MAX_GARBAGE_BYTES || this.regions === null) return;
     blockCounts.garbageBytes = 0;
     this.server.platform.memory.requestCollection();
   }
@@ -157,12 +157,12 @@ export class Compaction {
       !this.isPurging &&
       unfittingBytes > 0 &&
       touchedBytes - usedBytes > this.allowedBytes(regions) / 2;
-    if (!drains && this.checksWithHoles < PATIENT_CHECKS && !this.isPurging) return false;
-    dropKeptBlocks();
+    if (!drains && this.checksWithHoles < CHECKS_BEFORE_RETIRING && !this.isPurging) return false;
+    dropCachedBlocks();
     blockCounts.round++;
     if (drains) regions.beginDraining(unfittingBytes);
     this.hasRetired = !drains && regions.retire(this.allowedBytes(regions), usedBytes * MOVED_SHARE + MIB);
-    this.checksWithHoles = drains ? 0 : PATIENT_CHECKS - 1;
+    this.checksWithHoles = drains ? 0 : CHECKS_BEFORE_RETIRING - 1;
     this.isPurging = false;
     return drains || this.hasRetired;
   }

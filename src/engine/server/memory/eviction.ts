@@ -59,7 +59,11 @@ export class Eviction {
       this.evict(victim.database, victim.entry);
     }
     server.propagation.endUnit(true);
-    server.latencyMonitor.note('eviction-cycle', server.platform.clock.monotonicMs() - beganMs, server.nowMs);
+    server.latencyMonitor.record(
+      'eviction-cycle',
+      server.platform.clock.monotonicMs() - beganMs,
+      server.nowMs,
+    );
     return result;
   }
 

@@ -28,8 +28,8 @@ const SMALL_UNIT_BYTES = 1024 * 1024;
  * The server's count grows by at most this multiple of the bytes that the process records as allocated, plus some blocks that were cached
  * for reuse. The worst case is a short command that copies the longest value of a record.
  */
-const MOST_GROWTH_PER_TAKEN_BYTE = 128;
-const UNNOTED_BYTES = 4 * 1024 * 1024;
+const MAX_GROWTH_PER_TAKEN_BYTE = 128;
+const UNTRACKED_BYTES = 4 * 1024 * 1024;
 /** Pause between two rounds of an eviction that needs several. */
 const EVICTION_PAUSE_MS = 1;
 /** Keys that migrate one by one cannot be dropped again, so they leave room for the buffers of the migration. */
@@ -107,8 +107,8 @@ export class MemoryUsage implements Gate {
   refusal(client: Client, command: Command, request: Request): string | null {
     const { server } = this;
     if (server.config.values['maxmemory-clients'].amount !== 0) server.clients.evictSurplus(client);
-    const hasRoom = this.process.takenBytes < this.withinLimitUpTo || this.makeRoom();
-    if (this.process.isNearLimit) this.process.noteCount(this.read());
+    const hasRoom = this.process.allocatedBytes < this.withinLimitUpTo || this.makeRoom();
+    if (this.process.isNearLimit) this.process.onCountChanged(this.read());
     if (this.process.isFull && command.deniedWhenOutOfMemory) this.pressure.relieveProcess();
     if (hasRoom && !this.process.isFull)
       return request.end - request.start > SMALL_UNIT_BYTES ? this.refusalOfLarge(command, request) : null;
@@ -156,8 +156,8 @@ export class MemoryUsage implements Gate {
     const maxmemory = evictionLimitBytes(this.server.config.values);
     if (maxmemory === 0) return true;
     const usedBytes = this.read();
-    const roomBytes = maxmemory - usedBytes - UNNOTED_BYTES;
-    this.withinLimitUpTo = this.process.takenBytes + roomBytes / MOST_GROWTH_PER_TAKEN_BYTE;
+    const roomBytes = maxmemory - usedBytes - UNTRACKED_BYTES;
+    this.withinLimitUpTo = this.process.allocatedBytes + roomBytes / MAX_GROWTH_PER_TAKEN_BYTE;
     return usedBytes <= maxmemory || usedBytes - this.notCountedBytes <= maxmemory;
   }
 

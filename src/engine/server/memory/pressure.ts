@@ -109,12 +109,12 @@ export class MemoryPressure {
 
   private closeStalledClient(stalledMs: number): boolean {
     const { clients, log, statistics } = this.server;
-    const largest = this.evictsClients ? this.readers.largest(stalledMs) : undefined;
-    if (largest === undefined) return false;
+    const largestReader = this.evictsClients ? this.readers.largestStalled(stalledMs) : undefined;
+    if (largestReader === undefined) return false;
     log.warning(
-      `Evicting a client that does not read, because memory is short: ${clients.describe(largest)}`,
+      `Evicting a client that does not read, because memory is short: ${clients.describe(largestReader)}`,
     );
-    clients.dismiss(largest, 'maxmemory-clients');
+    clients.dismiss(largestReader, 'maxmemory-clients');
     statistics.evictedClients++;
     return true;
   }

@@ -18,7 +18,7 @@ const FINAL_RESIDENT_SHARE = (1 + RESIDENT_SHARE) / 2;
 const FINAL_HEAP_SHARE = (1 + HEAP_SHARE) / 2;
 /** The system's figures are read again when this share of the free memory may have been used, but not for less than these bytes. */
 const READING_SHARE = 1 / 4;
-const LEAST_READING_BYTES = 256 * 1024;
+const MIN_READING_BYTES = 256 * 1024;
 /** A collection is worth its time when this share of the limit may have become garbage. */
 const GARBAGE_SHARE = 1 / 8;
 /** With more free memory than this, the writes of a second cannot use it up. */
@@ -26,8 +26,8 @@ const FAR_BYTES = 2048 * MEGABYTE;
 /** The periodic checks between two readings while the limit is far, and between two collections while it is reached. */
 const CHECKS_PER_SECOND = 10;
 /** The maximum and the minimum that a script may hold, as shares of the limit. */
-const MOST_SCRIPT_SHARE = 1 / 4;
-const LEAST_SCRIPT_SHARE = 1 / 32;
+const MAX_SCRIPT_SHARE = 1 / 4;
+const MIN_SCRIPT_SHARE = 1 / 32;
 /** The rule for sizing in docs/reference/member.md: the idle process, and the factor for `maxmemory`. */
 const IDLE_BYTES = 80 * MEGABYTE;
 const PEAK_FACTOR = 1.3;
@@ -39,7 +39,7 @@ export class ProcessMemory {
   /** The resident set size at the last reading. */
   residentBytes = 0;
   /** The running script, which is notified of the bytes that its commands are about to allocate. */
-  requester: { noteRequest(bytes: number): void } | null = null;
+  requester: { recordRequest(bytes: number): void } | null = null;
   /** The memory that the process may still take, at the last reading. */
   private freeBytes = Infinity;
   /** The server's own count at the last reading. */
@@ -48,8 +48,8 @@ export class ProcessMemory {
   private residentRoomBytes = Infinity;
   private heapRoomBytes = Infinity;
   /** The bytes that commands have recorded since the start, and {@link allocatedBytes} at the last collection. */
-  private notedBytes = 0;
-  private takenAtCollection = 0;
+  private recordedBytes = 0;
+  private allocatedAtCollection = 0;
   /** The values of {@link allocatedBytes} at which the next reading is due, and up to which there is room without one. */
   private nextReadingAt = 0;
   private safeUpTo = 0;
@@ -71,7 +71,7 @@ export class ProcessMemory {
   /** The memory that one script may hold: half of what is free, because its garbage needs as much again. */
   get scriptLimitBytes(): number {
     const { limitBytes, freeBytes } = this;
-    return Math.max(limitBytes * LEAST_SCRIPT_SHARE, Math.min(limitBytes * MOST_SCRIPT_SHARE, freeBytes / 2));
+    return Math.max(limitBytes * MIN_SCRIPT_SHARE, Math.min(limitBytes * MAX_SCRIPT_SHARE, freeBytes / 2));
   }
 
   /** The size of a client's unsent replies at which its command is stopped. */
@@ -86,27 +86,27 @@ export class ProcessMemory {
   }
 
   /** Reads the system's figures again if the server's own count has grown by much of the free memory. */
-  noteCount(countedBytes: number): void {
+  onCountChanged(countedBytes: number): void {
     if (!this.isFull && countedBytes - this.countedBytes > this.freeBytes / 4) this.read(countedBytes);
   }
 
   /** Counts bytes that a command may have taken. A script or a long pipeline leaves no time for the periodic check. */
-  note(bytes: number): void {
-    this.notedBytes += bytes;
-    if (this.takenBytes > this.nextReadingAt) this.read(this.countedBytes);
+  recordAllocation(bytes: number): void {
+    this.recordedBytes += bytes;
+    if (this.allocatedBytes > this.nextReadingAt) this.read(this.countedBytes);
   }
 
   /** Counts bytes that a command is about to take. Returns false if there is no room for them. */
-  take(bytes: number): boolean {
+  tryAllocate(bytes: number): boolean {
     if (bytes > 0 && !this.hasRoom(bytes)) return false;
-    this.notedBytes += bytes;
+    this.recordedBytes += bytes;
     return true;
   }
 
   /** Whether the process stays within the final shares of its limits with this many more bytes outside of the heap. */
   hasRoom(bytes: number): boolean {
-    this.requester?.noteRequest(bytes);
-    return this.takenBytes + bytes <= this.safeUpTo || this.findRoom(bytes);
+    this.requester?.recordRequest(bytes);
+    return this.allocatedBytes + bytes <= this.safeUpTo || this.findRoom(bytes);
   }
 
   private findRoom(bytes: number): boolean {
@@ -142,14 +142,14 @@ export class ProcessMemory {
   }
 
   /** An estimate of all memory that was ever allocated. It only grows, because the system's figure falls late. */
-  get takenBytes(): number {
-    return this.notedBytes + blockCounts.allocatedBytes;
+  get allocatedBytes(): number {
+    return this.recordedBytes + blockCounts.allocatedBytes;
   }
 
   private get mayCollect(): boolean {
     return (
       this.checksSinceCollection >= CHECKS_PER_SECOND ||
-      this.takenBytes - this.takenAtCollection > this.limitBytes * GARBAGE_SHARE
+      this.allocatedBytes - this.allocatedAtCollection > this.limitBytes * GARBAGE_SHARE
     );
   }
 
@@ -174,7 +174,7 @@ export class ProcessMemory {
 
   private collect(): void {
     this.checksSinceCollection = 0;
-    this.takenAtCollection = this.takenBytes;
+    this.allocatedAtCollection = this.allocatedBytes;
     // A script that deletes large values leaves no turn in which they could be freed.
     freePostponedBlocks(Infinity);
     this.readings.collectGarbage();
@@ -193,10 +193,10 @@ export class ProcessMemory {
     );
     this.residentRoomBytes = systemBytes * FINAL_RESIDENT_SHARE - residentBytes;
     this.heapRoomBytes = heapBytes * FINAL_HEAP_SHARE - heapUsedBytes;
-    this.nextReadingAt = this.takenBytes + Math.max(LEAST_READING_BYTES, this.freeBytes * READING_SHARE);
+    this.nextReadingAt = this.allocatedBytes + Math.max(MIN_READING_BYTES, this.freeBytes * READING_SHARE);
     this.safeUpTo = Math.min(
       this.nextReadingAt,
-      this.takenBytes + Math.min(this.residentRoomBytes, this.heapRoomBytes),
+      this.allocatedBytes + Math.min(this.residentRoomBytes, this.heapRoomBytes),
     );
   }
 }

@@ -39,7 +39,7 @@ export class StalledReaders {
   }
 
   /** The client with the most output among those that have read next to nothing for this time. */
-  largest(stalledMs: number): Client | undefined {
+  largestStalled(stalledMs: number): Client | undefined {
     return [...this.progress]
       .filter(([client, progress]) => progress.stalledMs >= stalledMs && hasUnreadOutput(client))
       .map(([client]) => client)

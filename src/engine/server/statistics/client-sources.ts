@@ -4,15 +4,15 @@
  * two replies.
  */
 import { BytesMap } from '../../../base/resp/bytes-map.js';
-import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import type { Client } from '../clients/client.js';
 import type { Server } from '../server.js';
 
 /** Summing stops after this time without a query, and a source is forgotten after this time without a command. */
 const KEPT_MS = 60_000;
-const MOST_SOURCES = 1000;
-const FURTHER_SOURCES = 'host=* name= user=*';
-const LONGEST_NAME_BYTES = 128;
+const MAX_SOURCES = 1000;
+const OTHER_SOURCES = 'host=* name= user=*';
+const MAX_NAME_BYTES = 128;
 
 interface Work {
   commands: number;
@@ -23,7 +23,7 @@ export class ClientSources {
   private sums = new BytesMap<Work & { activeAtMs: number }>();
   /** For each client, the work that is already in the sums or that preceded them. */
   private readonly counted = new WeakMap<Client, Work>();
-  private askedAtMs = -Infinity;
+  private queriedAtMs = -Infinity;
 
   constructor(
     private readonly server: Server,
@@ -44,7 +44,7 @@ export class ClientSources {
       connections.set(source, (connections.get(source) ?? 0) + 1);
     }
     if (!this.isWatched) this.sums = new BytesMap();
-    this.askedAtMs = steadyNowMs;
+    this.queriedAtMs = steadyNowMs;
     let text = '';
     for (const [source, { commands, ms, activeAtMs }] of [...this.sums]) {
       if (steadyNowMs - activeAtMs > KEPT_MS) this.sums.delete(source);
@@ -55,14 +55,14 @@ export class ClientSources {
   }
 
   private get isWatched(): boolean {
-    return this.server.steadyNowMs - this.askedAtMs <= KEPT_MS;
+    return this.server.steadyNowMs - this.queriedAtMs <= KEPT_MS;
   }
 
   private sourceOf(client: Client): string {
     // A socket that was reset no longer knows its peer.
     const host = this.addressOf(client).replace(/:\d+$/, '') || 'unknown';
-    const source = `host=${host} name=${client.name.slice(0, LONGEST_NAME_BYTES)} user=${client.user.name}`;
-    return this.sums.size < MOST_SOURCES || this.sums.has(source) ? source : FURTHER_SOURCES;
+    const source = `host=${host} name=${client.name.slice(0, MAX_NAME_BYTES)} user=${client.user.name}`;
+    return this.sums.size < MAX_SOURCES || this.sums.has(source) ? source : OTHER_SOURCES;
   }
 
   private add(client: Client, source: string): void {

@@ -4,7 +4,7 @@ import type { Request } from '../../../base/resp/request.js';
 import { REDACTED, type Client } from '../clients/client.js';
 import { addressOf } from '../clients/clients.js';
 import type { Command } from '../dispatch/command.js';
-import { withMissingBytes } from './shown-arguments.js';
+import { withMissingBytes } from './argument-truncation.js';
 
 export interface LoggedCommand {
   readonly id: number;

@@ -46,7 +46,7 @@ export class LatencyMonitor {
   }
 
   /** Records the duration of an event if it reaches the threshold. */
-  note(name: string, latencyMs: number, nowMs: number): void {
+  record(name: string, latencyMs: number, nowMs: number): void {
     if (this.thresholdMs === 0 || latencyMs < this.thresholdMs) return;
     const event = this.byName.get(name) ?? new LatencyEvent();
     this.byName.set(name, event);

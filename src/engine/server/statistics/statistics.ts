@@ -32,16 +32,16 @@ export class SampledRate {
 }
 
 /** As in Redis, a longer first word is not an error code. */
-const LONGEST_ERROR_CODE = 31;
+const MAX_ERROR_CODE_LENGTH = 31;
 /** As in Valkey: beyond this number the new codes of scripts are counted together. */
-const MOST_ERROR_CODES = 128;
-const FURTHER_ERROR_CODES = 'ERRORSTATS_OVERFLOW';
+const MAX_ERROR_CODES = 128;
+const OTHER_ERROR_CODES = 'ERRORSTATS_OVERFLOW';
 
 /** The first word of an error, without the characters that have a meaning in INFO. */
 function errorCodeOf(text: string): string {
   const blank = text.indexOf(' ');
   const length = blank === -1 ? text.length : blank;
-  return length > LONGEST_ERROR_CODE ? 'ERR' : text.slice(0, length).replace(/[#:\r\n]/g, '_');
+  return length > MAX_ERROR_CODE_LENGTH ? 'ERR' : text.slice(0, length).replace(/[#:\r\n]/g, '_');
 }
 
 export class Statistics {
@@ -76,9 +76,9 @@ export class Statistics {
   /** Turns of the event loop with work for this server. */
   turns = 0;
   turnMilliseconds = 0;
-  longestTurnMs = 0;
+  maxTurnMs = 0;
   commandMilliseconds = 0;
-  mostCommandsPerTurn = 0;
+  maxCommandsPerTurn = 0;
   cronMilliseconds = 0;
   expireCycleMilliseconds = 0;
   aofMilliseconds = 0;
@@ -103,7 +103,7 @@ export class Statistics {
   }
 
   /** Removes a connection from the counts, because it has turned out to be hidden. Its first read had these bytes. */
-  takeBackConnection(inputBytes: number): void {
+  uncountConnection(inputBytes: number): void {
     this.totalConnectionsReceived = Math.max(0, this.totalConnectionsReceived - 1);
     this.totalReadsProcessed = Math.max(0, this.totalReadsProcessed - 1);
     this.totalNetInputBytes = Math.max(0, this.totalNetInputBytes - inputBytes);
@@ -118,8 +118,8 @@ export class Statistics {
   endTurn(elapsedMs: number, commands: number): void {
     this.turns++;
     this.turnMilliseconds += elapsedMs;
-    if (elapsedMs > this.longestTurnMs) this.longestTurnMs = elapsedMs;
-    if (commands > this.mostCommandsPerTurn) this.mostCommandsPerTurn = commands;
+    if (elapsedMs > this.maxTurnMs) this.maxTurnMs = elapsedMs;
+    if (commands > this.maxCommandsPerTurn) this.maxCommandsPerTurn = commands;
   }
 
   /**
@@ -129,8 +129,8 @@ export class Statistics {
   countError(text: string, isFromScript = false): void {
     this.totalErrorReplies++;
     let code = errorCodeOf(text);
-    if (isFromScript && this.errorCounts.size >= MOST_ERROR_CODES && !this.errorCounts.has(code))
-      code = FURTHER_ERROR_CODES;
+    if (isFromScript && this.errorCounts.size >= MAX_ERROR_CODES && !this.errorCounts.has(code))
+      code = OTHER_ERROR_CODES;
     this.errorCounts.set(code, (this.errorCounts.get(code) ?? 0) + 1);
   }
 

@@ -3,7 +3,7 @@ import type { CertificateDetails } from '../../../base/platform/tls.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** The warning begins at most this long before the expiry, which is long enough for a person to act. */
-const LONGEST_NOTICE_MS = 14 * DAY_MS;
+const MAX_WARNING_LEAD_MS = 14 * DAY_MS;
 /** Certificates that live for days are renewed by programs, usually when a third of their time is left. */
 const SHARE_OF_LIFETIME = 1 / 5;
 
@@ -13,7 +13,7 @@ export type Validity = 'valid' | 'ending' | 'expired' | 'not yet valid';
 export function validityOf({ validFromMs, validUntilMs }: CertificateDetails, nowMs: number): Validity {
   if (nowMs >= validUntilMs) return 'expired';
   if (nowMs < validFromMs) return 'not yet valid';
-  const noticeMs = Math.min(LONGEST_NOTICE_MS, (validUntilMs - validFromMs) * SHARE_OF_LIFETIME);
+  const noticeMs = Math.min(MAX_WARNING_LEAD_MS, (validUntilMs - validFromMs) * SHARE_OF_LIFETIME);
   return validUntilMs - nowMs <= noticeMs ? 'ending' : 'valid';
 }
 

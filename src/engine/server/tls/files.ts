@@ -12,7 +12,7 @@ export interface TlsFiles {
   /** The paths in the directives, with their absolute forms. These stay the same if `dir` changes. */
   readonly paths: ReadonlyMap<string, string>;
   /** The paths that are in `tls-ca-cert-dir`. */
-  readonly authorityFiles: readonly string[];
+  readonly caFiles: readonly string[];
   /** The absolute form of `tls-ca-cert-dir`; empty: not configured. */
   readonly directory: string;
   /** Why that directory cannot be listed; null: it can. */
@@ -23,7 +23,7 @@ export function findFiles(values: ConfigValues, disk: Disk): TlsFiles {
   const configured = textFromBytes(values['tls-ca-cert-dir']);
   const directory = configured === '' ? '' : disk.absolutePath(configured);
   const paths = new Map(configuredFiles(values).map((path) => [path, disk.absolutePath(path)]));
-  return listAgain({ paths, authorityFiles: [], directory, directoryProblem: null }, disk);
+  return listAgain({ paths, caFiles: [], directory, directoryProblem: null }, disk);
 }
 
 /** The same files, with the current entries of `tls-ca-cert-dir`. */
@@ -37,13 +37,13 @@ export function listAgain(files: TlsFiles, disk: Disk): TlsFiles {
   } catch (error) {
     directoryProblem = `${directory}: ${systemErrorText(error)}`;
   }
-  const authorityFiles = names
+  const caFiles = names
     .filter((name) => HASHED_NAME.test(name))
     .sort()
     .map((name) => `${directory}/${name}`);
-  const named = [...files.paths].filter(([path]) => !files.authorityFiles.includes(path));
-  const paths = new Map([...named, ...authorityFiles.map((path) => [path, path] as const)]);
-  return { paths, authorityFiles, directory, directoryProblem };
+  const named = [...files.paths].filter(([path]) => !files.caFiles.includes(path));
+  const paths = new Map([...named, ...caFiles.map((path) => [path, path] as const)]);
+  return { paths, caFiles, directory, directoryProblem };
 }
 
 export function readFilesSync({ paths }: TlsFiles, disk: Disk): FileContents {

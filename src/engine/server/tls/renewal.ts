@@ -17,7 +17,7 @@ export interface Renewal {
   /** The files that `next` was made from. */
   readonly files: TlsFiles;
   /** The certificates that an operator has explicitly requested. They are used whatever their dates and signatures are, as in Redis. */
-  readonly ordered: readonly CertificateUse[];
+  readonly requested: readonly CertificateUse[];
   readonly nowMs: number;
 }
 
@@ -28,14 +28,14 @@ interface InFile {
 
 /** Null if the new settings may be used. */
 export function refusalToRenew(renewal: Renewal, checks: TlsChecks): RenewalRefusal | null {
-  const { current, next, ordered, nowMs } = renewal;
+  const { current, next, requested, nowMs } = renewal;
   const isValid = ({ details }: InFile): boolean =>
     details.validFromMs <= nowMs && nowMs < details.validUntilMs;
-  const damage = damagedAuthority(renewal) ?? wrongSignature(renewal, checks);
-  if (damage !== null) return { reason: damage, retryMs: Infinity };
-  for (const use of (['server', 'client', 'ca'] as const).filter((each) => !ordered.includes(each))) {
+  const corruption = corruptCa(renewal) ?? wrongSignature(renewal, checks);
+  if (corruption !== null) return { reason: corruption, retryMs: Infinity };
+  for (const use of (['server', 'client', 'ca'] as const).filter((each) => !requested.includes(each))) {
     const [before, after] = [certificatesFor(use, current), certificatesFor(use, next)];
-    const invalid = (use === 'ca' ? invalidAuthority : invalidInChain)(before, after, isValid);
+    const invalid = (use === 'ca' ? invalidCa : invalidInChain)(before, after, isValid);
     if (invalid === undefined) continue;
     const times = [...before, ...after].flatMap(({ details }) => [details.validFromMs, details.validUntilMs]);
     return {
@@ -60,7 +60,7 @@ function invalidInChain(
 }
 
 /** Bundles often contain expired CAs. One of them matters if it replaces a valid one, or if no valid one is left. */
-function invalidAuthority(
+function invalidCa(
   before: InFile[],
   after: InFile[],
   isValid: (each: InFile) => boolean,
@@ -73,22 +73,22 @@ function invalidAuthority(
 }
 
 /** A CA in `tls-ca-cert-dir` may be deleted, but it must not get lost because its file is unreadable or corrupt. */
-function damagedAuthority({ current, next, files }: Renewal): string | null {
+function corruptCa({ current, next, files }: Renewal): string | null {
   const usesDirectory = current.certificates.some(
     ({ use, file }) => use === 'ca' && file.startsWith(`${files.directory}/`),
   );
   if (files.directoryProblem !== null && usesDirectory) return files.directoryProblem;
   const wasInUse = (path: string): boolean => current.certificates.some(({ file }) => file === path);
-  const damaged = next.leftOut.find(({ file, isMissing }) => !isMissing && wasInUse(file));
-  return damaged === undefined ? null : `${damaged.file}: ${damaged.reason}`;
+  const corrupt = next.leftOut.find(({ file, isMissing }) => !isMissing && wasInUse(file));
+  return corrupt === undefined ? null : `${corrupt.file}: ${corrupt.reason}`;
 }
 
 /** A certificate with a changed character can often be read, but its signature does not fit any more. */
-function wrongSignature({ current, next, ordered }: Renewal, checks: TlsChecks): string | null {
+function wrongSignature({ current, next, requested }: Renewal, checks: TlsChecks): string | null {
   const known = new Set(flatten(current.certificates).map(({ details }) => details.pem));
   const all = flatten(next.certificates);
-  const unordered = flatten(next.certificates.filter(({ use }) => !ordered.includes(use)));
-  const wrong = unordered.find(({ details }) => {
+  const unrequested = flatten(next.certificates.filter(({ use }) => !requested.includes(use)));
+  const wrong = unrequested.find(({ details }) => {
     if (known.has(details.pem)) return false;
     const issuers = all.map((each) => each.details).filter(({ subject }) => subject === details.issuer);
     return checks.hasWrongSignature(details, issuers);

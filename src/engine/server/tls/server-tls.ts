@@ -67,7 +67,7 @@ const FILE_DIRECTIVES: readonly (readonly [DirectiveName, CertificateUse])[] = [
 const CHECK_MS = 500;
 const WARNING_PERIOD_MS = 24 * 60 * 60 * 1000;
 
-export interface ServerTlsParts {
+export interface ServerTlsDependencies {
   readonly platform: Platform;
   readonly config: ServerConfig;
   readonly log: Logger;
@@ -100,15 +100,15 @@ export class ServerTls {
   /** When the log last warned about each certificate. */
   private readonly warnedMs = new Map<string, number>();
 
-  constructor(private readonly parts: ServerTlsParts) {
-    const { platform, config } = parts;
+  constructor(private readonly dependencies: ServerTlsDependencies) {
+    const { platform, config } = dependencies;
     const connecting = (isWanted: boolean): TlsClientSettings | null =>
       isWanted ? this.settings.connecting : null;
     this.replicationNetwork = new PeerNetwork(platform.network, () =>
       connecting(config.values['tls-replication']),
     );
     this.clusterNetwork = new PeerNetwork(platform.network, () => connecting(config.values['tls-cluster']));
-    config.applyWith(DIRECTIVES, (changed, done) => this.apply(changed, done), { takesTime: true });
+    config.applyWith(DIRECTIVES, (changed, done) => this.apply(changed, done), { isAsync: true });
   }
 
   /** The certificates in use; none without TLS. */
@@ -126,12 +126,12 @@ export class ServerTls {
 
   /** For a connection of a cluster node; null: it is plain. */
   readonly forNodes = (): TlsServerSettings | null =>
-    this.parts.config.values['tls-cluster'] ? this.settings.acceptingNodes : null;
+    this.dependencies.config.values['tls-cluster'] ? this.settings.acceptingNodes : null;
 
   /** Reads the files at the start, if TLS is configured. Returns false if that fails; the reason is then in the log. */
   start(): boolean {
     if (!this.isWanted) return true;
-    const { platform, config, log } = this.parts;
+    const { platform, config, log } = this.dependencies;
     const files = findFiles(config.values, platform.disk);
     const refusal = this.use(files, readFilesSync(files, platform.disk), []);
     if (refusal !== null) log.warning(bytesFromText(refusal.reason));
@@ -149,15 +149,15 @@ export class ServerTls {
   }
 
   private get isWanted(): boolean {
-    const { values } = this.parts.config;
+    const { values } = this.dependencies.config;
     return values['tls-port'] !== 0 || values['tls-replication'] || values['tls-cluster'];
   }
 
   /** Applies CONFIG SET. */
   private apply(changed: ReadonlySet<DirectiveName>, done: (problem: string | null) => void): void {
-    const { platform, config, log } = this.parts;
+    const { platform, config, log } = this.dependencies;
     const { isRestoring } = this;
-    const ordered = isRestoring
+    const requested = isRestoring
       ? []
       : FILE_DIRECTIVES.flatMap(([name, use]) => (changed.has(name) ? [use] : []));
     this.isRestoring = false;
@@ -168,7 +168,7 @@ export class ServerTls {
     }
     const files = findFiles(config.values, platform.disk);
     const finish = (contents: FileContents): void => {
-      const problem = this.use(files, contents, ordered)?.reason ?? null;
+      const problem = this.use(files, contents, requested)?.reason ?? null;
       this.isRestoring = problem !== null && !isRestoring;
       if (problem !== null) log.warning(bytesFromText(problem));
       done(
@@ -188,18 +188,18 @@ export class ServerTls {
   private use(
     files: TlsFiles,
     contents: FileContents,
-    ordered: readonly CertificateUse[],
+    requested: readonly CertificateUse[],
   ): RenewalRefusal | null {
-    const { platform, config } = this.parts;
+    const { platform, config } = this.dependencies;
     let next: ServerTlsSettings;
     try {
-      next = settingsFrom(config.values, contents, files.authorityFiles, platform.tls);
+      next = settingsFrom(config.values, contents, files.caFiles, platform.tls);
     } catch (error) {
       if (error instanceof TlsConfigurationError) return { reason: error.message, retryMs: Infinity };
       throw error;
     }
     const current = this.inUse?.settings;
-    const renewal = { next, ordered, nowMs: platform.clock.nowMs(), files };
+    const renewal = { next, requested, nowMs: platform.clock.nowMs(), files };
     const refusal = current === undefined ? null : refusalToRenew({ ...renewal, current }, platform.tls);
     if (refusal !== null) return refusal;
     this.inUse = { settings: next, contents };
@@ -217,7 +217,7 @@ export class ServerTls {
     this.warnBeforeExpiry();
     const { files } = this;
     if (this.isReading || files === null) return;
-    const { disk, clock } = this.parts.platform;
+    const { disk, clock } = this.dependencies.platform;
     const versions = versionsOf(files, disk);
     if (versions === this.versions && clock.nowMs() < this.retryMs) return;
     this.isReading = true;
@@ -237,7 +237,7 @@ export class ServerTls {
       this.problem = null;
       return;
     }
-    const { log } = this.parts;
+    const { log } = this.dependencies;
     const refusal = this.use(files, contents, []);
     if (refusal === null) {
       const names = this.certificates.map(({ use, details }) => `${use} ${details.serialNumber}`);
@@ -259,19 +259,19 @@ export class ServerTls {
   private warnOfUnusedFiles({ directoryProblem }: TlsFiles, { leftOut }: ServerTlsSettings): void {
     const problems = [directoryProblem ?? [], leftOut.map(({ file, reason }) => `${file}: ${reason}`)].flat();
     for (const problem of problems) {
-      this.parts.log.warning(bytesFromText(`Left out of tls-ca-cert-dir: ${problem}`));
+      this.dependencies.log.warning(bytesFromText(`Left out of tls-ca-cert-dir: ${problem}`));
     }
   }
 
   private warnBeforeExpiry(): void {
-    const nowMs = this.parts.platform.clock.nowMs();
+    const nowMs = this.dependencies.platform.clock.nowMs();
     for (const { file, details } of this.certificates) {
       const validity = validityOf(details, nowMs);
       const key = `${details.serialNumber} ${validity}`;
       const isSilent = nowMs - (this.warnedMs.get(key) ?? -Infinity) < WARNING_PERIOD_MS;
       if (validity === 'valid' || isSilent) continue;
       this.warnedMs.set(key, nowMs);
-      this.parts.log.warning(bytesFromText(validityText(file, details, nowMs)));
+      this.dependencies.log.warning(bytesFromText(validityText(file, details, nowMs)));
     }
   }
 }

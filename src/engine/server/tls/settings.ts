@@ -80,10 +80,10 @@ export function configuredFiles(values: ConfigValues): string[] {
 export function settingsFrom(
   values: ConfigValues,
   contents: FileContents,
-  authorityFiles: readonly string[],
+  caFiles: readonly string[],
   checks: TlsChecks,
 ): ServerTlsSettings {
-  return new SettingsReader(values, contents, checks).read(authorityFiles);
+  return new SettingsReader(values, contents, checks).read(caFiles);
 }
 
 class SettingsReader {
@@ -96,19 +96,18 @@ class SettingsReader {
     private readonly checks: TlsChecks,
   ) {}
 
-  read(authorityFiles: readonly string[]): ServerTlsSettings {
+  read(caFiles: readonly string[]): ServerTlsSettings {
     const { values } = this;
     if (values['tls-cert-file'] === '') throw new TlsConfigurationError('No tls-cert-file configured!');
     if (values['tls-key-file'] === '') throw new TlsConfigurationError('No tls-key-file configured!');
-    const needsAuthority =
-      values['tls-auth-clients'] !== 'no' || values['tls-cluster'] || values['tls-replication'];
-    if (needsAuthority && values['tls-ca-cert-file'] === '' && values['tls-ca-cert-dir'] === '') {
+    const needsCa = values['tls-auth-clients'] !== 'no' || values['tls-cluster'] || values['tls-replication'];
+    if (needsCa && values['tls-ca-cert-file'] === '' && values['tls-ca-cert-dir'] === '') {
       throw new TlsConfigurationError(
         'Either tls-ca-cert-file or tls-ca-cert-dir must be specified when tls-cluster, tls-replication or ' +
           'tls-auth-clients are enabled!',
       );
     }
-    const common = this.common(authorityFiles);
+    const common = this.common(caFiles);
     const accepting = this.accepting(common);
     const connecting = this.connecting(common, accepting.identity);
     const acceptingNodes: TlsServerSettings =
@@ -118,9 +117,9 @@ class SettingsReader {
     return { accepting, acceptingNodes, connecting, certificates: this.certificates, leftOut: this.leftOut };
   }
 
-  private common(authorityFiles: readonly string[]): TlsSettings {
+  private common(caFiles: readonly string[]): TlsSettings {
     const { values } = this;
-    const authorities = this.authorities(authorityFiles);
+    const authorities = this.authorities(caFiles);
     return {
       protocols: protocolsIn(values['tls-protocols']),
       ...(authorities.length === 0 ? {} : { authorities }),
@@ -136,7 +135,7 @@ class SettingsReader {
     const authorities: Buffer[] = [];
     if (file !== '') {
       authorities.push(this.content(file, problem));
-      this.note('ca', file, authorities[0]!, problem);
+      this.recordCertificate('ca', file, authorities[0]!, problem);
     }
     pushAll(
       authorities,
@@ -192,12 +191,12 @@ class SettingsReader {
   }
 
   /** Redis checks the CA of another server's certificate, but not its name. */
-  private connecting(common: TlsSettings, ownIdentity: TlsIdentity): TlsClientSettings {
+  private connecting(common: TlsSettings, localIdentity: TlsIdentity): TlsClientSettings {
     const { values } = this;
     const certificateFile = textFromBytes(values['tls-client-cert-file']);
     const keyFile = textFromBytes(values['tls-client-key-file']);
     if (certificateFile === '' || keyFile === '') {
-      return { ...common, identity: ownIdentity, verification: 'authority' };
+      return { ...common, identity: localIdentity, verification: 'authority' };
     }
     const identity = this.identity('client', certificateFile, keyFile, values['tls-client-key-file-pass']);
     const settings: TlsClientSettings = { ...common, identity, verification: 'authority' };
@@ -213,7 +212,7 @@ class SettingsReader {
   ): TlsIdentity {
     const certificate = this.content(certificateFile, 'Failed to load certificate');
     const privateKey = this.content(keyFile, 'Failed to load private key');
-    this.note(use, certificateFile, certificate, 'Failed to load certificate');
+    this.recordCertificate(use, certificateFile, certificate, 'Failed to load certificate');
     return { certificate, privateKey, ...(password === '' ? {} : { keyPassword: textFromBytes(password) }) };
   }
 
@@ -225,7 +224,7 @@ class SettingsReader {
     );
   }
 
-  private note(use: CertificateUse, file: string, bytes: Buffer, problem: string): void {
+  private recordCertificate(use: CertificateUse, file: string, bytes: Buffer, problem: string): void {
     try {
       this.add(use, file, bytes);
     } catch (error) {

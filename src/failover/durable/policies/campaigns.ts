@@ -1,24 +1,24 @@
 /** The campaigns that all policies use: that of a requested promotion, and that of a master. */
-import { answersFor, type GroupAnswer } from '../answer.js';
-import { defeat, type Defeat, type Outcome } from '../candidacy.js';
-import { savingDelayMs } from '../disk-pace.js';
+import { hasOrHadId, type VoterStatus } from '../voter-status.js';
+import { defeat, type ElectionLoss, type Outcome } from '../candidacy.js';
+import { savingDelayMs } from '../disk-latency.js';
 import { membershipsOf, type GroupRecord } from '../group-record.js';
-import type { Campaign, Core, Objection, Tally } from '../policy.js';
+import type { Campaign, MachineView, CampaignBlocker, PreVoteTally } from '../policy.js';
 import { membersNeeded } from '../quorum.js';
-import type { Moment, Step } from '../steps.js';
-import { lacksWorkingDisks, type SuccessionRefusal } from '../succession.js';
+import type { TimedFacts, Step } from '../machine-types.js';
+import { lacksWorkingDisks, type ElectionRefusal } from '../election-rule.js';
 import { compareTerms, NO_TERM } from '../term.js';
 
 const RETRIES = 5;
 
-export const MASTER_IN_CONTACT: SuccessionRefusal = { kind: 'master-in-contact' };
+export const MASTER_IN_CONTACT: ElectionRefusal = { kind: 'master-in-contact' };
 
 /** The default campaign: the candidate requests votes as soon as it can win. */
 abstract class BaseCampaign implements Campaign {
   readonly retries: number = RETRIES;
 
   constructor(
-    protected readonly core: Core,
+    protected readonly machine: MachineView,
     readonly isTentative = false,
   ) {}
 
@@ -26,10 +26,10 @@ abstract class BaseCampaign implements Campaign {
    * The candidate yields to a master that was just elected in a term of which it has no record. The exception is a master whose disk fails,
    * which may be unable to claim its slots or to step down.
    */
-  yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean {
+  yieldsTo(self: VoterStatus, master: VoterStatus): boolean {
     return (
       master.cannotSave !== true &&
-      compareTerms(master.record?.term ?? NO_TERM, own.record?.term ?? NO_TERM) > 0
+      compareTerms(master.record?.term ?? NO_TERM, self.record?.term ?? NO_TERM) > 0
     );
   }
 
@@ -37,33 +37,33 @@ abstract class BaseCampaign implements Campaign {
     return false;
   }
 
-  concede(_step: Step, { poll }: Tally, why: SuccessionRefusal): Defeat {
+  concede(_step: Step, { poll }: PreVoteTally, why: ElectionRefusal): ElectionLoss {
     return defeat(why, poll);
   }
 
-  objection(_step: Step, _tally: Tally): Objection {
+  blocker(_step: Step, _tally: PreVoteTally): CampaignBlocker {
     return null;
   }
 
   conclude(_step: Step, outcome: Outcome): void {
-    this.core.refusal = outcome.kind === 'won' ? null : outcome.why;
-    this.core.timer.behindAtMs = null;
+    this.machine.refusal = outcome.kind === 'won' ? null : outcome.why;
+    this.machine.timer.behindAtMs = null;
   }
 }
 
 /** The campaign of a server that an operator or a sentinel has chosen. */
-export class OrderedCampaign extends BaseCampaign {
+export class RequestedCampaign extends BaseCampaign {
   override conclude(step: Step, outcome: Outcome): void {
     super.conclude(step, outcome);
-    this.core.wasOrdered = outcome.kind === 'won';
-    if (outcome.kind === 'lost' && outcome.why.kind === 'behind') this.core.timer.behindAtMs = step.nowMs;
+    this.machine.wasPromotedOnRequest = outcome.kind === 'won';
+    if (outcome.kind === 'lost' && outcome.why.kind === 'behind') this.machine.timer.behindAtMs = step.nowMs;
   }
 }
 
 /** The campaign of a master that does not know whether it still leads. */
 export class IncumbentCampaign extends BaseCampaign {
-  override yieldsTo(own: GroupAnswer, master: GroupAnswer): boolean {
-    return master.cannotSave !== true && compareTerms(master.promised, own.promised) >= 0;
+  override yieldsTo(self: VoterStatus, master: VoterStatus): boolean {
+    return master.cannotSave !== true && compareTerms(master.promised, self.promised) >= 0;
   }
 }
 
@@ -71,29 +71,29 @@ export class IncumbentCampaign extends BaseCampaign {
 export class YieldingCampaign extends BaseCampaign {
   override readonly retries = 0;
 
-  override objection({ nowMs }: Step, { poll, record, own, peers }: Tally): Objection {
+  override blocker({ nowMs }: Step, { poll, record, self, peers }: PreVoteTally): CampaignBlocker {
     // A vote that too few voters can persist elects nobody, and would stop a master that may still accept writes.
-    if (lacksWorkingDisks(record, [own, ...peers])) {
+    if (lacksWorkingDisks(record, [self, ...peers])) {
       if (!poll.isComplete) return 'wait';
       if (peers.some(({ isMaster }) => isMaster)) return defeat({ kind: 'too-few-disks' }, poll);
     }
     // On slow disks the candidate that this server has voted for needs longer than the usual wait, so keep deferring to it.
-    const delayMs = savingDelayMs([own, ...peers]);
-    if (delayMs > 0 && this.core.timer.awaitsCandidate(nowMs, delayMs))
-      return defeat({ kind: 'outbid', by: own.promised, isMaster: false });
+    const delayMs = savingDelayMs([self, ...peers]);
+    if (delayMs > 0 && this.machine.timer.awaitsCandidate(nowMs, delayMs))
+      return defeat({ kind: 'outbid', by: self.promised, isMaster: false });
     return null;
   }
 }
 
-export function isMachineSilent({ facts }: Moment): boolean {
+export function isMachineSilent({ facts }: TimedFacts): boolean {
   return (facts.machineSilentInMs ?? Infinity) <= 0;
 }
 
 /** Whether so many members have lost the master that it cannot acknowledge writes, and that they can go on without it. */
-export function haveLostMaster(record: GroupRecord, answers: readonly GroupAnswer[]): boolean {
+export function haveLostMaster(record: GroupRecord, responses: readonly VoterStatus[]): boolean {
   return membershipsOf(record).every((membership) => {
     const lost = membership.members.filter(({ id }) =>
-      answers.some((answer) => answersFor(answer, id) && answer.hasLostMaster === true),
+      responses.some((status) => hasOrHadId(status, id) && status.hasLostMaster === true),
     );
     return lost.length >= membersNeeded(membership);
   });

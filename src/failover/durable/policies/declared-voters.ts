@@ -15,19 +15,19 @@
  * 3 the listed members must also respond, unless the dropped one is absent; the record keeps its id, so that it does not apply again.
  */
 import { majorityOf } from '../../vote-count.js';
-import type { Declaration, NameList } from '../declaration.js';
+import type { MemberDeclaration, DesiredMembers } from '../declaration.js';
 import { hasMember, type GroupMember, type GroupRecord, type VoterList } from '../group-record.js';
 import type { MembershipFacts, Voters } from '../membership-change.js';
 import type { MemberId } from '../term.js';
-import { SHORT_ABSENCE_MS } from '../times.js';
+import { SHORT_ABSENCE_MS } from '../timeouts.js';
 
 /** A dismissed member stops its server when it learns of its dismissal, so only the latest ones can still apply for a vote. */
-const KEPT_DISMISSED_IDS = 16;
+const MAX_DISMISSED_IDS = 16;
 
 /**
  * A server that has declared its member name: the master, or a replica or witness that responds. An external replica has no declaration.
  */
-export interface Declarant extends Declaration {
+export interface DeclaredServer extends MemberDeclaration {
   readonly id: MemberId;
   readonly formerIds: readonly MemberId[];
 }
@@ -44,20 +44,20 @@ export function acknowledgementsOf(voterCount: number): number {
 export function declaredVoters(
   record: GroupRecord,
   facts: MembershipFacts,
-  declarants: readonly Declarant[],
+  declaredServers: readonly DeclaredServer[],
 ): Voters | null {
   const named = (voter: GroupMember): GroupMember => ({
     ...voter,
-    name: [...declarants, ...record.members].find(({ id }) => id === voter.id)?.name,
+    name: [...declaredServers, ...record.members].find(({ id }) => id === voter.id)?.name,
   });
   const voters = record.members.map(named);
-  const list = nextList(record.list, voters, declarants);
+  const list = nextList(record.list, voters, declaredServers);
   if (list === undefined) return null;
   if (list !== record.list) return { acknowledgements: record.acknowledgements, members: voters, list };
 
   const { self, witness, replicas } = facts;
   const isDismissed = ({ id }: GroupMember): boolean =>
-    [id, ...formerIdsOf(id, declarants)].some((each) => list.dismissed.includes(each));
+    [id, ...formerIdsOf(id, declaredServers)].some((each) => list.dismissed.includes(each));
   const mayVote = (server: GroupMember): boolean =>
     server.name !== undefined &&
     (isListed(list, server) ||
@@ -74,37 +74,37 @@ export function declaredVoters(
     .filter((server) => server.id === self.id || mayVote(server))
     .filter(({ name }, index, all) => !hasName(all.slice(0, index), name));
 
-  const isAway = ({ id }: GroupMember): boolean => (facts.absentMs.get(id) ?? 0) >= SHORT_ABSENCE_MS;
+  const isAbsent = ({ id }: GroupMember): boolean => (facts.absentMs.get(id) ?? 0) >= SHORT_ABSENCE_MS;
   const responding = voters.filter(({ id }) => !facts.absentMs.has(id));
   const applicants = responding.filter((voter) => !isListed(list, voter) && !isDismissed(voter));
-  const coming = declarants.find(
+  const upcomingList = declaredServers.find(
     ({ id, wish }) =>
       applicants.some((each) => each.id === id) &&
       wish.names.length >= list.names.length &&
       hasAll(wish, voters),
   )?.wish;
-  const relieved = voters.filter(
-    (voter) => isListed(list, voter) && isAway(voter) && !isListed(coming ?? list, voter),
+  const supersededVoters = voters.filter(
+    (voter) => isListed(list, voter) && isAbsent(voter) && !isListed(upcomingList ?? list, voter),
   );
   const isSpare = (voter: GroupMember): boolean => {
-    if (isListed(list, voter) || voter.id === self.id) return relieved.includes(voter);
-    if (isAway(voter)) return hasAll(list, voters);
+    if (isListed(list, voter) || voter.id === self.id) return supersededVoters.includes(voter);
+    if (isAbsent(voter)) return hasAll(list, voters);
     return (voter.name === undefined || isDismissed(voter)) && hasAll(list, responding);
   };
-  const members = withoutReplaced(voters, present, list, declarants).filter((voter) => !isSpare(voter));
-  const dismissed = list.version > 0 && hasAll(list, responding) ? applicants : relieved;
+  const members = withoutReplaced(voters, present, list, declaredServers).filter((voter) => !isSpare(voter));
+  const dismissed = list.version > 0 && hasAll(list, responding) ? applicants : supersededVoters;
   // A group that has lost voters, as by ACCEPT-LOSS, still needs as many acknowledgements for each write as its list implies.
-  const owed = Math.min(record.acknowledgements, acknowledgementsOf(list.names.length));
+  const minAcknowledgements = Math.min(record.acknowledgements, acknowledgementsOf(list.names.length));
   return {
-    acknowledgements: Math.max(acknowledgementsOf(members.length), owed),
+    acknowledgements: Math.max(acknowledgementsOf(members.length), minAcknowledgements),
     members,
-    list: dismissed.length === 0 ? list : dismissing(list, dismissed),
+    list: dismissed.length === 0 ? list : withDismissed(list, dismissed),
   };
 }
 
-function dismissing(list: VoterList, voters: readonly GroupMember[]): VoterList {
+function withDismissed(list: VoterList, voters: readonly GroupMember[]): VoterList {
   const ids = new Set([...voters.map(({ id }) => id), ...list.dismissed]);
-  return { ...list, dismissed: [...ids].slice(0, KEPT_DISMISSED_IDS) };
+  return { ...list, dismissed: [...ids].slice(0, MAX_DISMISSED_IDS) };
 }
 
 /** The present servers, and the other voters that none of them replaces. */
@@ -112,9 +112,9 @@ function withoutReplaced(
   voters: readonly GroupMember[],
   present: readonly GroupMember[],
   list: VoterList,
-  declarants: readonly Declarant[],
+  declaredServers: readonly DeclaredServer[],
 ): GroupMember[] {
-  const presentIds = present.flatMap(({ id }) => [id, ...formerIdsOf(id, declarants)]);
+  const presentIds = present.flatMap(({ id }) => [id, ...formerIdsOf(id, declaredServers)]);
   const others = voters.filter(({ id }) => !presentIds.includes(id));
   // Two members may have swapped their data directories. The first one to return must not get both votes.
   const surplus = present.length + others.length - Math.min(voters.length, list.names.length);
@@ -125,51 +125,51 @@ function withoutReplaced(
 function nextList(
   list: VoterList | undefined,
   voters: readonly GroupMember[],
-  declarants: readonly Declarant[],
+  declaredServers: readonly DeclaredServer[],
 ): VoterList | undefined {
   const listed = voters.filter((voter) => list === undefined || isListed(list, voter));
-  const wish = agreedWish(list, listed, declarants);
-  if (wish === undefined || isSameList(wish, list)) return list;
+  const desired = agreedMembership(list, listed, declaredServers);
+  if (desired === undefined || isSameList(desired, list)) return list;
   // A member that has not declared itself may run the release before this rule, and could never get a vote.
-  if (list === undefined && !hasAll(wish, declarants)) return undefined;
-  const dropped = listed.filter((voter) => !isListed(wish, voter));
-  return dismissing({ dismissed: list?.dismissed ?? [], ...wish }, dropped);
+  if (list === undefined && !hasAll(desired, declaredServers)) return undefined;
+  const dropped = listed.filter((voter) => !isListed(desired, voter));
+  return withDismissed({ dismissed: list?.dismissed ?? [], ...desired }, dropped);
 }
 
 /**
  * A desired membership is agreed if all members that it names declare it, or else most listed voters. A shard layout was agreed before it
  * got its version.
  */
-function agreedWish(
+function agreedMembership(
   list: VoterList | undefined,
   listed: readonly GroupMember[],
-  declarants: readonly Declarant[],
-): NameList | undefined {
+  declaredServers: readonly DeclaredServer[],
+): DesiredMembers | undefined {
   // No other member can confirm a list of one.
-  const wishes = [list ?? [], declarants.map(({ wish }) => wish)]
+  const proposals = [list ?? [], declaredServers.map(({ wish }) => wish)]
     .flat()
     .filter(({ names }) => names.length > 1);
-  const latest = wishes.toSorted((a, b) => b.version - a.version).at(0);
+  const latest = proposals.toSorted((a, b) => b.version - a.version).at(0);
   if (latest?.version !== 0) return latest;
-  const supporters = (wish: NameList): Declarant[] =>
-    declarants.filter((each) => isSameList(each.wish, wish));
-  const countVotes = (wish: NameList): number =>
-    listed.filter(({ name }) => hasName(supporters(wish), name)).length;
+  const supporters = (desired: DesiredMembers): DeclaredServer[] =>
+    declaredServers.filter((each) => isSameList(each.wish, desired));
+  const countVotes = (desired: DesiredMembers): number =>
+    listed.filter(({ name }) => hasName(supporters(desired), name)).length;
   return (
-    wishes.find((wish) => hasAll(wish, supporters(wish))) ??
-    wishes.find((wish) => countVotes(wish) >= majorityOf(listed.length))
+    proposals.find((desired) => hasAll(desired, supporters(desired))) ??
+    proposals.find((desired) => countVotes(desired) >= majorityOf(listed.length))
   );
 }
 
-function formerIdsOf(id: MemberId, declarants: readonly Declarant[]): readonly MemberId[] {
-  return declarants.find((each) => each.id === id)?.formerIds ?? [];
+function formerIdsOf(id: MemberId, declaredServers: readonly DeclaredServer[]): readonly MemberId[] {
+  return declaredServers.find((each) => each.id === id)?.formerIds ?? [];
 }
 
-function isSameList(a: NameList, b: NameList | undefined): boolean {
+function isSameList(a: DesiredMembers, b: DesiredMembers | undefined): boolean {
   return a.names.join() === b?.names.join();
 }
 
-function isListed({ names }: NameList, { name }: GroupMember): boolean {
+function isListed({ names }: DesiredMembers, { name }: GroupMember): boolean {
   return name !== undefined && names.includes(name);
 }
 
@@ -177,6 +177,6 @@ function hasName(servers: readonly Pick<GroupMember, 'name'>[], name: string | u
   return name !== undefined && servers.some((each) => each.name === name);
 }
 
-function hasAll({ names }: NameList, servers: readonly Pick<GroupMember, 'name'>[]): boolean {
+function hasAll({ names }: DesiredMembers, servers: readonly Pick<GroupMember, 'name'>[]): boolean {
   return names.every((name) => hasName(servers, name));
 }

@@ -1,12 +1,16 @@
 /** Chooses the policy of a server. CONFIG SET can change the choice between two events. */
-import type { Core, Policy } from '../policy.js';
-import type { ServerFacts } from '../steps.js';
-import { DirectedPolicy } from './directed.js';
-import { ListedPolicy } from './listed.js';
-import { ShardPolicy } from './shard.js';
+import type { MachineView, Policy } from '../policy.js';
+import type { ServerFacts } from '../machine-types.js';
+import { DirectedPolicy } from './directed-policy.js';
+import { SelfElectingPolicy } from './self-electing-policy.js';
+import { ShardPolicy } from './shard-policy.js';
 
-export function policiesOf(core: Core): (facts: ServerFacts) => Policy {
-  const [listed, directed, shard] = [new ListedPolicy(core), new DirectedPolicy(core), new ShardPolicy(core)];
+export function policiesOf(machine: MachineView): (facts: ServerFacts) => Policy {
+  const [listed, directed, shard] = [
+    new SelfElectingPolicy(machine),
+    new DirectedPolicy(machine),
+    new ShardPolicy(machine),
+  ];
   return ({ isClusterNode, electsInShard, electionTimeoutMs }) =>
     isClusterNode && !electsInShard ? shard : electionTimeoutMs > 0 ? listed : directed;
 }

@@ -7,7 +7,7 @@
 import { Backlog } from '../../../replication/backlog.js';
 import { MESSAGE_RECORD_PREFIX } from '../../../replication/stream-records.js';
 import { toOffset } from '../../../replication/identity.js';
-import { allocateBytes } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes } from '../../../base/resp/buffer-operations.js';
 import { Request } from '../../../base/resp/request.js';
 
 export interface KeptMessage {
@@ -25,7 +25,7 @@ export interface Span {
   readonly end: number;
 }
 
-const MOST_MASTERS = 16;
+const MAX_MASTERS = 16;
 
 /**
  * A message that is not a command of the replication stream travels as the record
@@ -63,7 +63,7 @@ export class MessageBacklog {
 
   /** Starts the messages of another master, under that master's id. */
   continueUnder(id: string): void {
-    if (this.masters.push({ id, start: this.end }) > MOST_MASTERS) this.masters.shift();
+    if (this.masters.push({ id, start: this.end }) > MAX_MASTERS) this.masters.shift();
   }
 
   append(command: Buffer, start: number, end: number): void {
@@ -82,7 +82,7 @@ export class MessageBacklog {
   }
 
   /** Returns false if the span does not begin with a message. */
-  read({ start, end }: Span, take: (message: KeptMessage) => void): boolean {
+  read({ start, end }: Span, onMessage: (message: KeptMessage) => void): boolean {
     const bytes = allocateBytes(end - start);
     const cursor = this.bytes.open(toOffset(start + 1));
     for (let at = 0; at < bytes.length;) at += cursor.read(bytes.length - at)!.copy(bytes, at);
@@ -90,7 +90,7 @@ export class MessageBacklog {
     const request = new Request();
     for (let at = 0; at < bytes.length; at = request.end) {
       if (!request.locate(bytes, at, bytes.length) || request.count !== 3) return false;
-      take(messageIn(request));
+      onMessage(messageIn(request));
     }
     return true;
   }

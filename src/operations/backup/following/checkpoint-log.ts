@@ -1,11 +1,11 @@
 /** Holds checkpoints back until they are restorable, and divides them into periods. Pure. */
 import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import type { Checkpoint, ShardState } from '../format/types.js';
-import type { SilentShards } from './silent-shards.js';
+import type { SilentShards } from './unresponsive-shards.js';
 
 /** The maximum gap between two checkpoints of one period. After a longer one the times of the writes are too uncertain. */
-export const LONGEST_STEP_MS = 3000;
-const MOST_WAITING = 2400;
+export const MAX_STEP_MS = 3000;
+const MAX_WAITING = 2400;
 
 export interface Coverage {
   readonly firstOffset: number | null;
@@ -26,7 +26,7 @@ export class CheckpointLog {
   private settled: Checkpoint[] = [];
   private last: { readonly checkpoint: Checkpoint; readonly streams: readonly Coverage[] } | null = null;
   /** The last checkpoint of the previous segment. */
-  private taken: Checkpoint | null = null;
+  private lastSealed: Checkpoint | null = null;
   private observed: readonly ShardState[] = [];
   private periods = 0;
 
@@ -51,7 +51,7 @@ export class CheckpointLog {
       this.observed.some((earlier) => earlier.replid === replid && offset < earlier.offset);
     if (shards.some(isBehind)) return false;
     this.observed = shards;
-    if (this.waiting.push({ atMs, shards, identity, silent }) > MOST_WAITING) this.waiting.shift();
+    if (this.waiting.push({ atMs, shards, identity, silent }) > MAX_WAITING) this.waiting.shift();
     return true;
   }
 
@@ -60,35 +60,38 @@ export class CheckpointLog {
     for (; this.waiting.length > 0; this.waiting.shift()) {
       const [observation] = this.waiting;
       const { shards } = observation;
-      const own = shards.flatMap(({ replid }) => streams.get(replid) ?? []);
-      if (own.length < shards.length || shards.some(({ offset }, at) => offset < (own[at].firstOffset ?? 0)))
+      const trimmed = shards.flatMap(({ replid }) => streams.get(replid) ?? []);
+      if (
+        trimmed.length < shards.length ||
+        shards.some(({ offset }, at) => offset < (trimmed[at].firstOffset ?? 0))
+      )
         continue;
       if (
         shards.some(
-          ({ offset, arriving }, at) => (own[at].scanner?.offset ?? -1) < (arriving?.offset ?? offset),
+          ({ offset, arriving }, at) => (trimmed[at].scanner?.offset ?? -1) < (arriving?.offset ?? offset),
         )
       )
         return;
-      if (own.some(({ hasBase }) => !hasBase)) return;
-      this.add(observation, own, new Set(streams.values()));
+      if (trimmed.some(({ hasBase }) => !hasBase)) return;
+      this.add(observation, trimmed, new Set(streams.values()));
     }
   }
 
   /** The checkpoints of the next segment. */
   take(): Checkpoint[] {
-    const { taken, settled } = this;
+    const { lastSealed, settled } = this;
     this.settled = [];
-    this.taken = settled.at(-1) ?? taken;
+    this.lastSealed = settled.at(-1) ?? lastSealed;
     // Identities are large, so drop those between the two ends of a period, which add nothing.
-    const own = settled.map((checkpoint, at) => {
-      const isInner = [settled[at - 1] ?? taken, settled[at + 1]].every(
+    const trimmed = settled.map((checkpoint, at) => {
+      const isInner = [settled[at - 1] ?? lastSealed, settled[at + 1]].every(
         (other) => other?.period === checkpoint.period,
       );
       return isInner ? { ...checkpoint, identity: undefined } : checkpoint;
     });
-    return taken !== null && taken.period === settled.at(0)?.period
-      ? [{ ...taken, identity: undefined }, ...own]
-      : own;
+    return lastSealed !== null && lastSealed.period === settled.at(0)?.period
+      ? [{ ...lastSealed, identity: undefined }, ...trimmed]
+      : trimmed;
   }
 
   private add(
@@ -98,7 +101,7 @@ export class CheckpointLog {
   ): void {
     const { last } = this;
     const stepMs = atMs - (last?.checkpoint.atMs ?? -Infinity);
-    const isClose = last !== null && stepMs >= 0 && stepMs <= LONGEST_STEP_MS;
+    const isClose = last !== null && stepMs >= 0 && stepMs <= MAX_STEP_MS;
     const goesOn =
       isClose &&
       identity?.label?.branch.id === last.checkpoint.identity?.label?.branch.id &&

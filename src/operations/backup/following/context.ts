@@ -1,5 +1,5 @@
-import type { Claimant } from '../ownership.js';
-import type { Notes } from './notes.js';
+import type { Claimant } from '../location-ownership.js';
+import type { FollowerReporter } from './follower-reporter.js';
 
 export interface FollowerSettings {
   /** The retention period: every restore point within it stays restorable. */
@@ -12,7 +12,7 @@ export interface FollowerSettings {
 /** The objects that all components of a follower share. */
 export interface FollowerContext extends FollowerSettings, Claimant {
   readonly archive: string;
-  readonly notes: Notes;
+  readonly notes: FollowerReporter;
 }
 
 const HOUR_MS = 3_600_000;

@@ -9,31 +9,37 @@ import { BackupError } from '../errors.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
-import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/names.js';
+import { ARCHIVE_NAME, idIn, idOf, segmentName, SEGMENTS } from '../format/object-names.js';
 import { identityOfSpan } from '../format/recorded-identity.js';
 import { readSegment } from '../format/segments.js';
 import { systemOf } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
 import { timelineOf } from '../format/timeline.js';
-import { claimPlace, foreignPlace, isSameDeployment, noteRefusal, type Claim } from '../ownership.js';
+import {
+  claimLocation,
+  foreignLocationError,
+  isSameDeployment,
+  recordRefusal,
+  type Claim,
+} from '../location-ownership.js';
 import { identityOf } from '../taking/source-identity.js';
 import type { FollowerContext } from './context.js';
 import { Recorder } from './recorder.js';
-import { deleteExpired, removeUnfinished, versionsWarning, withdraw, writeIndexes } from './upkeep.js';
+import { deleteExpired, removeUnfinished, versionsWarning, withdraw, writeIndexes } from './maintenance.js';
 
-const LOOK_INTERVAL_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 /** A recorder polls for an older one this many times in quick succession, and then rarely, because S3 charges for each listing. */
-const FIRST_LOOKS = 10;
-const LATER_LOOK_INTERVAL_MS = 30_000;
+const FAST_POLL_COUNT = 10;
+const SLOW_POLL_INTERVAL_MS = 30_000;
 const LOOK_BACK_MS = 120_000;
 const TAKE_OVER_AFTER_MS = 6000;
 /**
  * Unrelated segments in this many polls prove another deployment. A follower of the same servers may store one from their former history,
  * but not that often.
  */
-const FOREIGN_LOOKS = 3;
-const UPKEEP_INTERVAL_MS = 10 * 60_000;
-const FIRST_UPKEEP_MS = 30_000;
+const FOREIGN_POLL_COUNT = 3;
+const MAINTENANCE_INTERVAL_MS = 10 * 60_000;
+const FIRST_MAINTENANCE_MS = 30_000;
 
 type StopReason = 'aborted' | 'older-writer' | 'archive-lost' | 'other-dataset';
 
@@ -53,14 +59,14 @@ export class Follower {
    * @throws BackupError if another deployment is backed up to the location
    */
   async run(signal: AbortSignal): Promise<boolean> {
-    const { machine, place, notes } = this.context;
+    const { machine, location, notes } = this.context;
     let isStored = true;
     while (!signal.aborted) {
       const catalog = await this.attempt('catalog', () => this.openCatalog());
       const claim =
-        catalog && (await this.attempt('claim', () => claimPlace(this.context, catalog, true, signal)));
+        catalog && (await this.attempt('claim', () => claimLocation(this.context, catalog, true, signal)));
       if (catalog === null || claim === null) {
-        await delay(machine.timers, LOOK_INTERVAL_MS, signal);
+        await delay(machine.timers, POLL_INTERVAL_MS, signal);
         continue;
       }
       if (claim.warning !== null) notes.warn(claim.warning);
@@ -76,10 +82,10 @@ export class Follower {
         const isNew = machine.clock.monotonicMs() - startedAtMs < LOOK_BACK_MS;
         if (isNew && !catalog.manifests.some((manifest) => systemOf(manifest) === claim.system))
           await this.attempt('upkeep', async () =>
-            withdraw(place, await readCatalog(place), claim.system, this.writer),
+            withdraw(location, await readCatalog(location), claim.system, this.writer),
           );
-        await noteRefusal(place, claim.identity, machine.clock.nowMs());
-        throw foreignPlace(place, 'its continuous backup is running');
+        await recordRefusal(location, claim.identity, machine.clock.nowMs());
+        throw foreignLocationError(location, 'its continuous backup is running');
       }
     }
     return isStored;
@@ -87,9 +93,9 @@ export class Follower {
 
   /** Opens the archive again, because the location may have been emptied or replaced since the start. */
   private async openCatalog(): Promise<Catalog> {
-    const { machine, place, masters } = this.context;
-    await openArchive(machine, place, masters.description, this.archive);
-    const catalog = await readCatalog(place);
+    const { machine, location, masters } = this.context;
+    await openArchive(machine, location, masters.description, this.archive);
+    const catalog = await readCatalog(location);
     this.archive = catalog.archive;
     return catalog;
   }
@@ -109,7 +115,7 @@ export class Follower {
     const tasks = [
       recorder.run(ending.signal),
       this.untilReasonToStop(recorder.writer, ending.signal),
-      this.keepUp(recorder, claim.system, ending.signal),
+      this.runMaintenance(recorder, claim.system, ending.signal),
     ] as const;
     await Promise.allSettled(tasks.map((task) => task.finally(end)));
     signal.removeEventListener('abort', end);
@@ -119,13 +125,13 @@ export class Follower {
 
   private async untilReasonToStop(writer: string, signal: AbortSignal): Promise<StopReason> {
     this.seen = null;
-    for (let looks = 0; !signal.aborted; looks++) {
+    for (let polls = 0; !signal.aborted; polls++) {
       const writers = await this.activeWriters();
       if (writers !== null && [...writers.keys()].some((other) => other < writer)) return 'older-writer';
       if (writers !== null && (await this.isArchiveLost())) return 'archive-lost';
       await delay(
         this.context.machine.timers,
-        looks < FIRST_LOOKS ? LOOK_INTERVAL_MS : LATER_LOOK_INTERVAL_MS,
+        polls < FAST_POLL_COUNT ? POLL_INTERVAL_MS : SLOW_POLL_INTERVAL_MS,
         signal,
       );
     }
@@ -134,15 +140,15 @@ export class Follower {
 
   /** Whether the archive is gone. Segments could still be stored, but no restore could use them. */
   private async isArchiveLost(): Promise<boolean> {
-    const { place, notes } = this.context;
+    const { location, notes } = this.context;
     try {
-      if ((await readArchive(place)).archive === this.archive) return false;
+      if ((await readArchive(location)).archive === this.archive) return false;
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       // An outage says nothing about the archive.
       if (error.code === 'PLACE') return false;
     }
-    const text = `${ARCHIVE_NAME} in ${place.description} was deleted or replaced. Older backups may be lost too`;
+    const text = `${ARCHIVE_NAME} in ${location.description} was deleted or replaced. Older backups may be lost too`;
     notes.warn(text);
     return true;
   }
@@ -155,11 +161,11 @@ export class Follower {
     const { machine, notes } = this.context;
     if (signal.aborted) return 'ended';
     const related = new Set([this.writer]);
-    const foreignLooks = new Map<string, number>();
+    const foreignPolls = new Map<string, number>();
     notes.clearAll();
     notes.newestMs = null;
     notes.isStandby = true;
-    notes.tell({ event: 'standby' });
+    notes.emit({ event: 'standby' });
     for (let heardAtMs = machine.clock.monotonicMs(); !signal.aborted;) {
       const writers = await this.activeWriters();
       // An outage of the storage says nothing about the other follower.
@@ -167,34 +173,34 @@ export class Follower {
       else if (machine.clock.monotonicMs() - heardAtMs >= TAKE_OVER_AFTER_MS) break;
       for (const [writer, name] of writers ?? []) {
         if (related.has(writer)) continue;
-        const isRelated = await this.attempt('claim', () => this.isOwnSegment(name));
+        const isRelated = await this.attempt('claim', () => this.isFromSameSource(name));
         if (isRelated === true) related.add(writer);
         // Of two writers the younger one yields.
         if (isRelated !== false || [...(writers?.keys() ?? [])].some((other) => other < writer)) continue;
-        foreignLooks.set(writer, (foreignLooks.get(writer) ?? 0) + 1);
-        if (foreignLooks.get(writer) === FOREIGN_LOOKS) return 'foreign';
+        foreignPolls.set(writer, (foreignPolls.get(writer) ?? 0) + 1);
+        if (foreignPolls.get(writer) === FOREIGN_POLL_COUNT) return 'foreign';
       }
-      await delay(machine.timers, LOOK_INTERVAL_MS, signal);
+      await delay(machine.timers, POLL_INTERVAL_MS, signal);
     }
     notes.isStandby = false;
     return 'ended';
   }
 
   /** Whether a segment is from this follower's source; null if it has no checkpoint. */
-  private async isOwnSegment(name: string): Promise<boolean | null> {
-    const { masters, place } = this.context;
-    const summary = summaryOf(name, name, await readSegment(place, null, name));
+  private async isFromSameSource(name: string): Promise<boolean | null> {
+    const { masters, location } = this.context;
+    const summary = summaryOf(name, name, await readSegment(location, null, name));
     const span = summary.spans.at(-1);
     if (span === undefined) return null;
     const archived = identityOfSpan(span, new Histories({ manifests: [], summaries: [summary] }));
-    return isSameDeployment(identityOf(await masters.readAnswering()), archived);
+    return isSameDeployment(identityOf(await masters.readResponding()), archived);
   }
 
   /** The writers of the segments that have appeared since the last poll, each with its last segment; null if the storage fails. */
   private async activeWriters(): Promise<Map<string, string> | null> {
-    const { machine, place } = this.context;
+    const { machine, location } = this.context;
     const after = segmentName(idOf(machine.clock.nowMs() - LOOK_BACK_MS, '0'));
-    const names = await this.attempt('listing', () => place.list(SEGMENTS, after));
+    const names = await this.attempt('listing', () => location.list(SEGMENTS, after));
     if (names === null) return null;
     const { seen } = this;
     this.seen = new Set(names);
@@ -210,35 +216,35 @@ export class Follower {
    * Runs the periodic maintenance. It also checks the claim again, because another deployment may have started at the same time, when
    * neither could see the other.
    */
-  private async keepUp(recorder: Recorder, system: string, signal: AbortSignal): Promise<void> {
-    const { machine, place, keepMs, notes } = this.context;
-    const intervalMs = Math.min(UPKEEP_INTERVAL_MS, keepMs / 2);
-    let hasToldRefusal = false;
-    let hasToldVersions = false;
+  private async runMaintenance(recorder: Recorder, system: string, signal: AbortSignal): Promise<void> {
+    const { machine, location, keepMs, notes } = this.context;
+    const intervalMs = Math.min(MAINTENANCE_INTERVAL_MS, keepMs / 2);
+    let hasWarnedOfRefusal = false;
+    let hasWarnedOfVersions = false;
     const tidy = async (): Promise<Catalog> => {
       const nowMs = machine.clock.nowMs();
-      const found = await readCatalog(place);
+      const found = await readCatalog(location);
       if (found.manifests.some((manifest) => systemOf(manifest) !== system))
-        await this.attempt('claim', () => claimPlace(this.context, found, true, signal));
-      const { catalog, snapshots, segments, refusal } = await deleteExpired(place, found, {
+        await this.attempt('claim', () => claimLocation(this.context, found, true, signal));
+      const { catalog, snapshots, segments, refusal } = await deleteExpired(location, found, {
         system,
         keepMs,
         nowMs,
       });
-      if (snapshots + segments > 0) notes.tell({ event: 'deleted', snapshots, segments });
+      if (snapshots + segments > 0) notes.emit({ event: 'deleted', snapshots, segments });
       // A refused deletion is only a warning, because the archive is still current.
-      if (refusal !== null && !hasToldRefusal) notes.warn(refusal);
-      hasToldRefusal = refusal !== null;
-      const versions = versionsWarning(place);
-      if (versions !== null && !hasToldVersions) notes.warn(versions);
-      hasToldVersions = versions !== null;
+      if (refusal !== null && !hasWarnedOfRefusal) notes.warn(refusal);
+      hasWarnedOfRefusal = refusal !== null;
+      const versions = versionsWarning(location);
+      if (versions !== null && !hasWarnedOfVersions) notes.warn(versions);
+      hasWarnedOfVersions = versions !== null;
       notes.clear('claim');
-      await writeIndexes(place, catalog, nowMs);
+      await writeIndexes(location, catalog, nowMs);
       return catalog;
     };
-    await this.attempt('upkeep', () => removeUnfinished(place, machine.clock.nowMs()));
+    await this.attempt('upkeep', () => removeUnfinished(location, machine.clock.nowMs()));
     notes.clear('upkeep');
-    await delay(machine.timers, Math.min(FIRST_UPKEEP_MS, intervalMs), signal);
+    await delay(machine.timers, Math.min(FIRST_MAINTENANCE_MS, intervalMs), signal);
     while (!signal.aborted) {
       await this.attempt('upkeep', () => recorder.refresh(tidy));
       await delay(machine.timers, intervalMs, signal);

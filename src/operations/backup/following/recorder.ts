@@ -1,11 +1,11 @@
 /** Archives all shards: asks the masters for checkpoints, keeps a stream and a snapshot for each, and seals segments. */
 import { formatAddress } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
-import { isSameGroup } from '../../../replication/dataset/comparison.js';
+import { isSameGroup } from '../../../replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { BackupError } from '../errors.js';
-import { Histories, type Contents } from '../format/histories.js';
-import { idOf, segmentName } from '../format/names.js';
+import { Histories, type ArchiveContents } from '../format/histories.js';
+import { idOf, segmentName } from '../format/object-names.js';
 import { encodePiece, encodeSegment } from '../format/segments.js';
 import { isMidRestore } from '../format/snapshots.js';
 import { summaryOf } from '../format/summaries.js';
@@ -13,19 +13,19 @@ import { restorableSpans } from '../format/timeline.js';
 import type { Fork, Manifest, ShardState, SlotRanges, Summary } from '../format/types.js';
 import { formatSlots } from '../listing/datasets.js';
 import { MID_RESTORE_TEXT, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
-import type { Claim } from '../ownership.js';
+import type { Claim } from '../location-ownership.js';
 import { replayTest } from '../restoring/stream-commands.js';
 import { identityOf } from '../taking/source-identity.js';
 import { isNode, mayBeReplaced, type ServerState } from '../taking/server-state.js';
 import { sourceError } from '../taking/servers.js';
-import { AccessLog } from './access-log.js';
-import { CheckpointLog, LONGEST_STEP_MS } from './checkpoint-log.js';
+import { AccessRecorder } from './access-recorder.js';
+import { CheckpointLog, MAX_STEP_MS } from './checkpoint-log.js';
 import type { FollowerContext } from './context.js';
 import { SegmentQueue } from './segment-queue.js';
 import { ShardSnapshots } from './shard-snapshots.js';
 import { shardStates } from './shard-states.js';
 import { ShardStream } from './shard-stream.js';
-import { lastArchived, silentSlots, type SilentShards } from './silent-shards.js';
+import { lastArchived, silentSlots, type SilentShards } from './unresponsive-shards.js';
 
 const CHECKPOINT_INTERVAL_MS = 250;
 const SEGMENT_INTERVAL_MS = 2000;
@@ -35,14 +35,14 @@ const SEGMENT_BYTES = 4 * 1024 * 1024;
 const SEGMENT_CHECKPOINTS = 240;
 /** A long stream makes a restore slow. So it leads to an early snapshot, once it is this many times as large as the last one. */
 const STREAM_PER_SNAPSHOT = 8;
-const LEAST_STREAM_BYTES = 256 * 1024 * 1024;
-const LEAST_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
+const MIN_STREAM_BYTES = 256 * 1024 * 1024;
+const MIN_SNAPSHOT_INTERVAL_MS = 10 * 60_000;
 const LAST_BYTES_WAIT_MS = 2000;
 /**
  * Only a new snapshot gets past a command that cannot be replayed. While such commands continue, the backoff before each snapshot doubles.
  */
-const FIRST_PAUSE_MS = 100;
-const LONGEST_PAUSE_MS = 10 * 60_000;
+const INITIAL_BACKOFF_MS = 100;
+const MAX_BACKOFF_MS = 10 * 60_000;
 
 export class Recorder {
   /** The recorder's id. It begins with the start time, so the smaller of two ids belongs to the older recorder. */
@@ -59,7 +59,7 @@ export class Recorder {
   private forks: readonly Fork[] = [];
   private readonly checkpoints: CheckpointLog;
   private readonly queue: SegmentQueue;
-  private readonly access: AccessLog;
+  private readonly access: AccessRecorder;
   private readonly snapshots: ShardSnapshots;
   /** The backoff before the next snapshot, by replication history. */
   private readonly pauses = new Map<string, { readonly untilMs: number; readonly lengthMs: number }>();
@@ -72,7 +72,7 @@ export class Recorder {
 
   constructor(
     private readonly context: FollowerContext,
-    contents: Contents,
+    contents: ArchiveContents,
     private readonly claim: Claim,
   ) {
     const { machine, notes } = context;
@@ -81,7 +81,7 @@ export class Recorder {
     this.summaries = [...contents.summaries];
     this.checkpoints = new CheckpointLog(this.writer);
     this.queue = new SegmentQueue(context, (summary) => this.onStored(summary));
-    this.access = new AccessLog(context, this.writer, this.queue);
+    this.access = new AccessRecorder(context, this.writer, this.queue);
     this.snapshots = new ShardSnapshots(context, claim.system, this.access, (manifest) => {
       if (suddenlyEmpty([...this.manifests, manifest]).includes(manifest))
         notes.warn(`The snapshot ${manifest.id} is empty, and the one before it is not`);
@@ -98,9 +98,9 @@ export class Recorder {
     const sealing = timers.every(SEAL_CHECK_MS, () => this.sealIfDue());
     try {
       while (!signal.aborted && !this.hasOtherDataset)
-        await Promise.all([this.look(), delay(timers, CHECKPOINT_INTERVAL_MS, signal)]);
+        await Promise.all([this.poll(), delay(timers, CHECKPOINT_INTERVAL_MS, signal)]);
       await this.snapshots.end();
-      await this.look(false);
+      await this.poll(false);
       for (
         let waitedMs = 0;
         this.checkpoints.isWaiting && waitedMs < LAST_BYTES_WAIT_MS;
@@ -116,7 +116,7 @@ export class Recorder {
   }
 
   /** Replaces this recorder's view of the archive with a fresh one. Its own later additions stay. */
-  async refresh(read: () => Promise<Contents>): Promise<void> {
+  async refresh(read: () => Promise<ArchiveContents>): Promise<void> {
     const [manifestCount, storedCount] = [
       this.manifests.length,
       this.summaries.length - this.queue.summaries.length,
@@ -131,31 +131,31 @@ export class Recorder {
     return this.queue.waitingBytes >= this.context.bufferBytes;
   }
 
-  private async look(takesSnapshots = true): Promise<void> {
+  private async poll(takesSnapshots = true): Promise<void> {
     const { masters, machine, notes } = this.context;
     if (this.isFull) return;
     try {
-      const states = this.leadersAmong(await masters.readAnswering());
+      const states = this.leadersAmong(await masters.readResponding());
       const identity = identityOf(states);
       this.hasOtherDataset ||= isSameGroup(identity, this.claim.identity) === false;
       if (this.hasOtherDataset) return;
       const absent = silentSlots(states);
-      const isWhole = absent.length === 0;
+      const isComplete = absent.length === 0;
       const shards =
-        shardStates(states, null, absent) ?? shardStates(states, await masters.readAnswering(), absent);
-      if (shards !== null && isWhole) this.noteSlots(shards);
-      await this.access.look(states);
-      this.follow(states, isWhole);
+        shardStates(states, null, absent) ?? shardStates(states, await masters.readResponding(), absent);
+      if (shards !== null && isComplete) this.checkUnownedSlots(shards);
+      await this.access.poll(states);
+      this.follow(states, isComplete);
       this.settle();
       const silent = this.silentShards(absent, identity);
       // The clock is read last, so that a checkpoint contains no write from a later time.
       const isCurrent =
         shards === null ||
-        (!isWhole && silent === undefined) ||
+        (!isComplete && silent === undefined) ||
         this.checkpoints.observe(machine.clock.nowMs(), shards, identity, silent);
       if (takesSnapshots && isCurrent)
         for (const master of states) if (this.needsSnapshot(master)) this.snapshots.begin(master, states);
-      if (isWhole) notes.clear('masters');
+      if (isComplete) notes.clear('masters');
       else
         notes.problem(
           'masters',
@@ -192,11 +192,11 @@ export class Recorder {
     const nowMs = this.context.machine.clock.monotonicMs();
     if (slots.length === 0) this.silence = null;
     else if (this.silence?.slots !== String(slots)) this.silence = { sinceMs: nowMs, slots: String(slots) };
-    if (this.silence === null || nowMs - this.silence.sinceMs <= LONGEST_STEP_MS) return undefined;
+    if (this.silence === null || nowMs - this.silence.sinceMs <= MAX_STEP_MS) return undefined;
     return (this.silence.shards ??= lastArchived(slots, source, this.summaries, this.histories()));
   }
 
-  private noteSlots(shards: readonly ShardState[]): void {
+  private checkUnownedSlots(shards: readonly ShardState[]): void {
     const text = unownedSlotsText(shards.flatMap(({ slots, arriving }) => [slots, arriving?.slots ?? []]));
     if (text !== null && !this.hasUnownedSlots)
       this.context.notes.warn(`From now on each restore point ${text}`);
@@ -204,10 +204,11 @@ export class Recorder {
   }
 
   /** @param hasAllMasters if false, the streams of absent masters continue, because their replicas may still send */
-  private follow(masters: readonly ServerState[], areAll: boolean): void {
+  private follow(masters: readonly ServerState[], hasAllMasters: boolean): void {
     const { streams, context } = this;
     const ended = [...streams.values()].filter(
-      (stream) => stream.isBroken || (areAll && !masters.some(({ replid }) => replid === stream.replid)),
+      (stream) =>
+        stream.isBroken || (hasAllMasters && !masters.some(({ replid }) => replid === stream.replid)),
     );
     if (ended.length > 0) this.seal();
     for (const stream of ended) {
@@ -215,9 +216,9 @@ export class Recorder {
       streams.delete(stream.replid);
       if (stream.isInvalid) this.pause(stream.replid);
       const master = masters.find(({ replid }) => replid === stream.replid);
-      if (master !== undefined) context.notes.tell({ event: 'gap', server: formatAddress(master.address) });
+      if (master !== undefined) context.notes.emit({ event: 'gap', server: formatAddress(master.address) });
     }
-    this.noteForks(masters);
+    this.recordForks(masters);
     for (const master of masters) {
       const { replid } = master;
       const pause = this.pauses.get(replid);
@@ -235,7 +236,7 @@ export class Recorder {
         streams.set(replid, stream);
         if (pause !== undefined) this.snapshots.begin(master, masters);
       }
-      stream.tend(master);
+      stream.reconcile(master);
     }
   }
 
@@ -243,12 +244,12 @@ export class Recorder {
     const nowMs = this.context.machine.clock.monotonicMs();
     const last = this.pauses.get(replid);
     const doubledMs =
-      last === undefined || nowMs - last.untilMs > LONGEST_PAUSE_MS ? FIRST_PAUSE_MS : 2 * last.lengthMs;
-    const lengthMs = Math.min(doubledMs, LONGEST_PAUSE_MS, this.context.snapshotIntervalMs);
+      last === undefined || nowMs - last.untilMs > MAX_BACKOFF_MS ? INITIAL_BACKOFF_MS : 2 * last.lengthMs;
+    const lengthMs = Math.min(doubledMs, MAX_BACKOFF_MS, this.context.snapshotIntervalMs);
     this.pauses.set(replid, { untilMs: nowMs + lengthMs, lengthMs });
   }
 
-  private noteForks(masters: readonly ServerState[]): void {
+  private recordForks(masters: readonly ServerState[]): void {
     const atMs = this.context.machine.clock.nowMs();
     this.forks = masters.flatMap(({ replid, parent, address }) => {
       if (parent === null) return [];
@@ -275,13 +276,12 @@ export class Recorder {
     if (this.manifests.some(({ id, origin }) => id === base.id && origin === undefined))
       return this.snapshots.isIdle;
     // After a key rotation, new restore points must not need the former keys.
-    if (String(base.recipients) !== String(this.context.place.encryptor?.publicKeys))
+    if (String(base.recipients) !== String(this.context.location.encryptor?.publicKeys))
       return this.snapshots.isIdle;
     const ageMs = this.context.machine.clock.nowMs() - base.atMs;
     const isLong =
-      master.offset - base.position.offset >
-      Math.max(LEAST_STREAM_BYTES, STREAM_PER_SNAPSHOT * base.sizeBytes);
-    const isDue = ageMs >= this.context.snapshotIntervalMs || (isLong && ageMs >= LEAST_SNAPSHOT_INTERVAL_MS);
+      master.offset - base.position.offset > Math.max(MIN_STREAM_BYTES, STREAM_PER_SNAPSHOT * base.sizeBytes);
+    const isDue = ageMs >= this.context.snapshotIntervalMs || (isLong && ageMs >= MIN_SNAPSHOT_INTERVAL_MS);
     return isDue && this.snapshots.isIdle && this.queue.waitingBytes < SEGMENT_BYTES * 2;
   }
 
@@ -315,10 +315,10 @@ export class Recorder {
   }
 
   private seal(): void {
-    const { machine, place, archive } = this.context;
+    const { machine, location, archive } = this.context;
     this.settle();
     const collected = [...this.streams.values()].flatMap(({ scanner }) => scanner?.take() ?? []);
-    const checkpoints = this.access.named(this.checkpoints.take());
+    const checkpoints = this.access.withAccessIds(this.checkpoints.take());
     if (collected.length === 0 && checkpoints.length === 0) return;
     const pieces = collected.map(({ piece }) => piece);
     const restores = collected.flatMap((some) => some.restores);
@@ -336,9 +336,11 @@ export class Recorder {
     this.summaries.push(summary);
     const sizeBytes = collected.reduce((sum, { bytes }) => sum + bytes.length, JSON.stringify(header).length);
     const encode = async (): Promise<Buffer> => {
-      const stored = await Promise.all(collected.map(({ piece, bytes }) => encodePiece(place, piece, bytes)));
+      const stored = await Promise.all(
+        collected.map(({ piece, bytes }) => encodePiece(location, piece, bytes)),
+      );
       return encodeSegment(
-        place.hash,
+        location.hash,
         archive,
         { ...header, pieces: stored.map(({ piece }) => piece) },
         stored.map(({ bytes }) => bytes),
@@ -352,7 +354,7 @@ export class Recorder {
     const span = restorableSpans({ manifests: [], summaries: [summary] }, this.histories()).at(-1);
     if (span === undefined || span.silent !== undefined) return;
     notes.newestMs = span.toMs;
-    if (span.period !== this.restorablePeriod) notes.tell({ event: 'restorable', fromMs: span.fromMs });
+    if (span.period !== this.restorablePeriod) notes.emit({ event: 'restorable', fromMs: span.fromMs });
     this.restorablePeriod = span.period;
   }
 }

@@ -1,10 +1,10 @@
 /** Decides which objects of an archive have expired. Pure. */
-import { Histories, type Contents } from '../format/histories.js';
+import { Histories, type ArchiveContents } from '../format/histories.js';
 import { lossesOf, stagesOf } from '../format/lineage.js';
-import { idIn } from '../format/names.js';
+import { idIn } from '../format/object-names.js';
 import { isMidRestore, snapshotsOf, systemOf } from '../format/snapshots.js';
 import { joinSummaries } from '../format/summaries.js';
-import { momentAtOrBefore, restorableSpans, timelineOf, type Window } from '../format/timeline.js';
+import { restorePointAtOrBefore, restorableSpans, timelineOf, type Window } from '../format/timeline.js';
 import type { Manifest, Summary } from '../format/types.js';
 
 /** A restore to a time just after a snapshot may need the previous snapshot. */
@@ -34,7 +34,7 @@ export interface Expired {
  * Age alone deletes only what a later restore point is known to contain: the last restore point before each data loss stays until the
  * operator deletes it. If that was the last one of its deployment, all backups of that deployment are deleted.
  */
-export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retention): Expired {
+export function expiredOf(contents: ArchiveContents, { system, keepMs, nowMs }: Retention): Expired {
   const stages = stagesOf(contents);
   const losses = lossesOf(contents, stages);
   const isDeletedSystem = (id: string): boolean => {
@@ -48,9 +48,9 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
       horizonsMs.set(id, { any: Infinity, complete: Infinity });
       continue;
     }
-    const ownKeepMs = (id === system ? keepMs : manifests.at(-1)?.origin?.keepMs) ?? Infinity;
+    const retentionMs = (id === system ? keepMs : manifests.at(-1)?.origin?.keepMs) ?? Infinity;
     const horizonAmong = (some: readonly Manifest[]): number =>
-      horizonOf({ manifests: some, summaries: contents.summaries }, nowMs - ownKeepMs);
+      horizonOf({ manifests: some, summaries: contents.summaries }, nowMs - retentionMs);
     const complete = manifests.filter((manifest) => !isMidRestore(manifest));
     const any = horizonAmong(manifests);
     horizonsMs.set(id, {
@@ -65,10 +65,10 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
     const manifests = contents.manifests.filter(
       (manifest) => systemOf(manifest) === id && !isMidRestore(manifest),
     );
-    const own = { ...contents, manifests };
-    return [...lastWithKeys(manifests), ...beforeLastFlush(own)]
+    const ownManifests = { ...contents, manifests };
+    return [...lastWithKeys(manifests), ...beforeLastFlush(ownManifests)]
       .filter((manifest) => !isKept(manifest))
-      .map((manifest) => periodOf(manifest, own));
+      .map((manifest) => periodOf(manifest, ownManifests));
   });
   const lost = losses.flatMap(({ lastMs, isDeleted }) => (isDeleted ? [] : periodBefore(lastMs, contents)));
   const isSpared = (fromMs: number, toMs = fromMs): boolean =>
@@ -105,7 +105,7 @@ export function expiredOf(contents: Contents, { system, keepMs, nowMs }: Retenti
  */
 export function expiredAccess(
   names: readonly string[],
-  { manifests, summaries }: Contents,
+  { manifests, summaries }: ArchiveContents,
   system: string,
 ): string[] {
   const recentMs = manifests.findLast((manifest) => systemOf(manifest) === system)?.atMs ?? 0;
@@ -133,14 +133,14 @@ function lastWithKeys(manifests: readonly Manifest[]): Manifest[] {
 }
 
 /** Keys that came and were flushed between two empty snapshots are only in the stream. */
-function beforeLastFlush({ manifests, summaries }: Contents): Manifest[] {
+function beforeLastFlush({ manifests, summaries }: ArchiveContents): Manifest[] {
   const flushMs = summaries.flatMap(({ marks }) => marks).at(-1)?.atMs ?? -Infinity;
   const at = manifests.findLastIndex(({ atMs }) => atMs <= flushMs);
   return at !== -1 && lastWithKeys(manifests.slice(at)).length === 0 ? [manifests[at]] : [];
 }
 
 /** The time of a snapshot and its stream, until the next snapshot of its shard. One shard also needs the snapshots of the others. */
-function periodOf(manifest: Manifest, contents: Contents): Window {
+function periodOf(manifest: Manifest, contents: ArchiveContents): Window {
   const { isWhole, atMs, origin } = manifest;
   const shardCount = isWhole ? 1 : (origin?.masters.length ?? 1);
   const next = contents.manifests.at(contents.manifests.indexOf(manifest) + shardCount);
@@ -148,14 +148,14 @@ function periodOf(manifest: Manifest, contents: Contents): Window {
 }
 
 /** The snapshots and the stream of one restore point. */
-function periodBefore(atMs: number, contents: Contents): Window {
+function periodBefore(atMs: number, contents: ArchiveContents): Window {
   const isBackup = contents.manifests.some((manifest) => manifest.isWhole && manifest.atMs === atMs);
   return { fromMs: isBackup ? atMs : horizonOf(contents, atMs), toMs: atMs };
 }
 
 /** The time of the oldest snapshot that the restore points from the cutoff on need. */
-function horizonOf(contents: Contents, cutoffMs: number): number {
-  const oldestMs = momentAtOrBefore(timelineOf(contents), cutoffMs);
+function horizonOf(contents: ArchiveContents, cutoffMs: number): number {
+  const oldestMs = restorePointAtOrBefore(timelineOf(contents), cutoffMs);
   if (oldestMs === null) return 0;
   const histories = new Histories(contents);
   let horizonMs = oldestMs;

@@ -49,7 +49,7 @@ export class SegmentQueue {
       const isLastAttempt = this.ending.signal.aborted;
       try {
         // The name is unique to this process, so an existing object is from an attempt whose reply was lost.
-        await this.context.place.create(name, bytes, true);
+        await this.context.location.create(name, bytes, true);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
         this.context.notes.problem('storage', error.message);

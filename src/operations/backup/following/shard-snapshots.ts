@@ -2,19 +2,19 @@
 import { formatAddress } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
 import { BackupError } from '../errors.js';
-import { idOf } from '../format/names.js';
+import { idOf } from '../format/object-names.js';
 import { writeManifest } from '../format/snapshots.js';
 import type { Manifest, Origin, Position } from '../format/types.js';
-import { originOf } from '../ownership.js';
+import { originOf } from '../location-ownership.js';
 import { isNode, type ServerState } from '../taking/server-state.js';
-import { beginShardSnapshot, storeWhole } from '../taking/snapshot-source.js';
+import { beginShardSnapshot, storeUnfiltered } from '../taking/snapshot-source.js';
 import { slotsOf } from '../taking/source-identity.js';
-import type { AccessLog } from './access-log.js';
+import type { AccessRecorder } from './access-recorder.js';
 import type { FollowerContext } from './context.js';
 
 /** A snapshot costs a stock server a fork, so attempts become rare while they fail. */
 const FIRST_RETRY_MS = 1000;
-const LONGEST_RETRY_MS = 5 * 60_000;
+const MAX_RETRY_MS = 5 * 60_000;
 
 interface Job {
   readonly origin: Origin;
@@ -32,7 +32,7 @@ export class ShardSnapshots {
   constructor(
     private readonly context: FollowerContext,
     private readonly system: string,
-    private readonly access: AccessLog,
+    private readonly access: AccessRecorder,
     private readonly onStored: (manifest: Manifest) => void,
   ) {}
 
@@ -76,19 +76,22 @@ export class ShardSnapshots {
       // A storage failure is not the replica's fault, so it may be tried again.
       if (error.code !== 'SOURCE') this.tried.clear();
       const delayMs = this.retryDelaysMs.get(name) ?? FIRST_RETRY_MS;
-      this.retryDelaysMs.set(name, Math.min(2 * delayMs, LONGEST_RETRY_MS));
+      this.retryDelaysMs.set(name, Math.min(2 * delayMs, MAX_RETRY_MS));
       await delay(machine.timers, delayMs, signal);
     }
   }
 
   private async take(master: ServerState, job: Job): Promise<void> {
-    const { machine, masters, place, archive, notes } = this.context;
+    const { machine, masters, location, archive, notes } = this.context;
     const snapshot = await beginShardSnapshot(masters.servers, master, this.tried, this.ending.signal);
     job.position = snapshot.position;
     const atMs = machine.clock.nowMs();
     const access = this.access.current;
     const id = idOf(atMs, machine.random.hex(8));
-    const file = { ownedSlots: slotsOf(master) ?? undefined, ...(await storeWhole(place, id, snapshot)) };
+    const file = {
+      ownedSlots: slotsOf(master) ?? undefined,
+      ...(await storeUnfiltered(location, id, snapshot)),
+    };
     const manifest = {
       id,
       atMs,
@@ -98,9 +101,9 @@ export class ShardSnapshots {
       access,
       identity: snapshot.identity,
     };
-    await writeManifest(place, archive, manifest);
+    await writeManifest(location, archive, manifest);
     this.tried.clear();
-    notes.tell({ event: 'snapshot', server: snapshot.server, id, sizeBytes: file.sizeBytes });
+    notes.emit({ event: 'snapshot', server: snapshot.server, id, sizeBytes: file.sizeBytes });
     this.onStored(manifest);
   }
 }

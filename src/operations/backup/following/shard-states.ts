@@ -21,7 +21,7 @@ import {
  */
 export function shardStates(
   masters: readonly ServerState[],
-  again: readonly ServerState[] | null,
+  secondReading: readonly ServerState[] | null,
   silent: SlotRanges = [],
 ): ShardState[] | null {
   const nodes = masters.filter(isNode);
@@ -29,7 +29,9 @@ export function shardStates(
     return masters.map((master) => ({ ...positionOf(master), slots: null, arriving: null }));
   const [owners, assigned, settled] = [ownersOf(nodes), assignedSlots(nodes), nodes.map(settledSlots)];
   assigned.deleteAll(slotSetOf(silent));
-  const later = nodes.map(({ replid }) => again?.filter(isNode).find((node) => node.replid === replid));
+  const later = nodes.map(({ replid }) =>
+    secondReading?.filter(isNode).find((node) => node.replid === replid),
+  );
   const targets = new Map<number, number>();
   let laterOwners: Int16Array | null = null;
   for (let slot = 0; slot < owners.length; slot++) {

@@ -67,7 +67,7 @@ export class ShardStream {
   }
 
   /** Connects, or changes the source. Called with each new state of the master. */
-  tend(master: ServerState): void {
+  reconcile(master: ServerState): void {
     const { link } = this;
     const nowMs = this.context.machine.clock.monotonicMs();
     if (link !== null && this.mustLeave(link, master, nowMs)) this.unlink();
@@ -97,7 +97,7 @@ export class ShardStream {
     if (link.awaited === null || offset >= link.awaited.offset)
       link.awaited = offset >= master.offset ? null : { offset: master.offset, sinceMs: nowMs };
     const { source, awaited, isHidden } = link;
-    if (source.isMaster && !isHidden && mindsReplicas(master, awaited === null)) return true;
+    if (source.isMaster && !isHidden && countsReplicas(master, awaited === null)) return true;
     if (awaited === null || nowMs - awaited.sinceMs < LAG_LIMIT_MS) return false;
     // If this process is the slow one, only the present source still has the next bytes.
     const isSilent = nowMs - link.heardAtMs >= LAG_LIMIT_MS;
@@ -148,7 +148,7 @@ export class ShardStream {
     if (this.isBroken || source.offset < (this.scanner?.offset ?? 0)) return;
     this.avoided = formatAddress(source.address);
     const { connection, isHidden } = await openFollowerLink(servers, source, 'stream');
-    if (this.isClosed || (source.isMaster && !isHidden && mindsReplicas(source, true))) {
+    if (this.isClosed || (source.isMaster && !isHidden && countsReplicas(source, true))) {
       connection.close();
       // A replica that came later lacks the next bytes. Waiting for them would let the gap grow.
       this.isBroken =
@@ -198,7 +198,7 @@ export class ShardStream {
         link.acks = timers.every(ACK_INTERVAL_MS, acknowledge);
         this.avoided = '';
         notes.clear(this.replid);
-        notes.tell({ event: 'following', server: formatAddress(source.address), isMaster: source.isMaster });
+        notes.emit({ event: 'following', server: formatAddress(source.address), isMaster: source.isMaster });
         receive(first);
       },
     });
@@ -219,6 +219,6 @@ export class ShardStream {
  * Whether a master would count this link as a replica in a way that matters.
  * @param mayYield the stream awaits no bytes, so it need not delay a shutdown
  */
-function mindsReplicas({ info }: ServerState, mayYield: boolean): boolean {
+function countsReplicas({ info }: ServerState, mayYield: boolean): boolean {
   return info.has('min_slaves_good_slaves') || (mayYield && info.has('shutdown_in_milliseconds'));
 }

@@ -25,7 +25,7 @@ export class StreamScanner {
   private bytes = Buffer.allocUnsafe(FIRST_BYTES);
   private length = 0;
   /** The bytes up to here are complete transactions. */
-  private whole = 0;
+  private completeEnd = 0;
   /** The start of the next command. */
   private at = 0;
   /** Finds the end of a command that arrives in several chunks, of which it has scanned so many bytes. */
@@ -35,7 +35,7 @@ export class StreamScanner {
   private isInTransaction = false;
   /** The selected database now, and at {@link completeEnd}. */
   private database: number | null = null;
-  private wholeDatabase: number | null = null;
+  private completeDatabase: number | null = null;
   private flushes: Pick<Mark, 'command' | 'database'>[] = [];
   private marks: Mark[] = [];
   /** Whether the present transaction has set or deleted the key that marks an incomplete restore. */
@@ -52,23 +52,23 @@ export class StreamScanner {
 
   /** The offset after the last complete transaction. */
   get offset(): number {
-    return this.from + this.whole;
+    return this.from + this.completeEnd;
   }
 
   get collectedBytes(): number {
-    return this.whole;
+    return this.completeEnd;
   }
 
   /** The chunk is copied. @throws InvalidStream */
   push(chunk: Buffer, nowMs: number): void {
     if (this.length + chunk.length > this.bytes.length) this.moveTo(0, 2 * this.length + chunk.length);
     this.length += chunk.copy(this.bytes, this.length);
-    const before = this.whole;
+    const before = this.completeEnd;
     while (this.scanCommand()) {
-      this.noteCommand();
+      this.recordCommand();
       if (!this.isInTransaction) this.endTransaction(nowMs);
     }
-    if (this.whole === before) return;
+    if (this.completeEnd === before) return;
     const last = this.arrivals.at(-1);
     if (last !== undefined && Math.floor(last[0] / ARRIVAL_STEP_MS) === Math.floor(nowMs / ARRIVAL_STEP_MS))
       this.arrivals.pop();
@@ -77,21 +77,21 @@ export class StreamScanner {
 
   /** Drops the incomplete transaction when the link has ended. The next link continues at {@link offset}. */
   dropIncomplete(): void {
-    this.length = this.at = this.whole;
+    this.length = this.at = this.completeEnd;
     [this.ends, this.scannedBytes] = [new CommandScanner(), 0];
     this.isInTransaction = false;
-    this.database = this.wholeDatabase;
+    this.database = this.completeDatabase;
     this.flushes = [];
     this.markerChange = null;
   }
 
   /** Removes and returns the complete transactions; null if there are none. */
   take(): Collected | null {
-    const { replid, from, whole, marks, restores, arrivals } = this;
-    if (whole === 0) return null;
-    const bytes = this.bytes.subarray(0, whole);
-    this.moveTo(whole, Math.max(FIRST_BYTES, this.length));
-    this.from += whole;
+    const { replid, from, completeEnd, marks, restores, arrivals } = this;
+    if (completeEnd === 0) return null;
+    const bytes = this.bytes.subarray(0, completeEnd);
+    this.moveTo(completeEnd, Math.max(FIRST_BYTES, this.length));
+    this.from += completeEnd;
     [this.marks, this.restores, this.arrivals] = [[], [], []];
     const piece = { replid, from, to: this.from, arrivals };
     return { piece, bytes, marks, restores };
@@ -101,7 +101,7 @@ export class StreamScanner {
     const bytes = Buffer.allocUnsafe(capacity);
     this.length = this.bytes.copy(bytes, 0, start, this.length);
     this.bytes = bytes;
-    this.whole -= start;
+    this.completeEnd -= start;
     this.at -= start;
   }
 
@@ -119,7 +119,7 @@ export class StreamScanner {
     return true;
   }
 
-  private noteCommand(): void {
+  private recordCommand(): void {
     const { request } = this;
     // The error does not name the command, because the new name of a renamed one is a secret.
     if (!this.isReplayable(request))
@@ -132,7 +132,7 @@ export class StreamScanner {
     else if (request.isWord(0, 'flushall')) this.flushes.push({ command: 'FLUSHALL', database: null });
     else if (request.isWord(0, 'flushdb')) this.flushes.push({ command: 'FLUSHDB', database: this.database });
     else if (request.count === 2 && request.isWord(0, 'select')) this.select(request.text(1));
-    else if (request.count > 1 && request.is(1, MARKER_KEY)) this.noteMarker();
+    else if (request.count > 1 && request.is(1, MARKER_KEY)) this.recordMarker();
     // Proxy sessions and the message backlog are not data. They are replaced by spaces, which keeps the offsets.
     else if (
       request.count === 3 &&
@@ -142,7 +142,7 @@ export class StreamScanner {
       this.bytes.fill(' ', request.startOf(2), request.endOf(2));
   }
 
-  private noteMarker(): void {
+  private recordMarker(): void {
     const { request } = this;
     if (request.isWord(0, 'set')) this.markerChange = 'set';
     else if (request.isWord(0, 'del') || request.isWord(0, 'unlink')) this.markerChange = 'deleted';
@@ -160,7 +160,7 @@ export class StreamScanner {
     }
     if (this.markerChange !== null) this.restores.push({ atMs, isEnd: this.markerChange === 'deleted' });
     this.markerChange = null;
-    this.whole = this.at;
-    this.wholeDatabase = this.database;
+    this.completeEnd = this.at;
+    this.completeDatabase = this.database;
   }
 }

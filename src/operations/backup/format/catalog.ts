@@ -3,9 +3,9 @@ import type { Platform } from '../../../base/platform/platform.js';
 import { UNLISTED } from '../../../base/platform/storage.js';
 import { BackupError, hasCode } from '../errors.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
-import type { Place } from '../place.js';
+import type { BackupLocation } from '../backup-location.js';
 import { encodeDocument, readDocument } from './documents.js';
-import type { Contents } from './histories.js';
+import type { ArchiveContents } from './histories.js';
 import {
   ARCHIVE_NAME,
   INDEX_NAME,
@@ -17,15 +17,15 @@ import {
   SEGMENTS,
   snapshotName,
   SNAPSHOTS,
-} from './names.js';
+} from './object-names.js';
 import { readSegment } from './segments.js';
 import { checkSize, readManifest, snapshotsOf } from './snapshots.js';
 import { summaryOf } from './summaries.js';
 import type { Archive, Manifest, SourceDescription, Summary } from './types.js';
 
-export const READS_AT_ONCE = 16;
+export const MAX_CONCURRENT_READS = 16;
 
-export interface Catalog extends Contents, Archive {
+export interface Catalog extends ArchiveContents, Archive {
   /** How many of the summaries, from the first on, are indexes. Each of the others describes one segment. */
   readonly indexCount: number;
   /** Objects that are left out, because they are unreadable, corrupt, foreign or of a later version. */
@@ -41,11 +41,11 @@ export interface Problem {
  * Finds the archive even without archive.json, which a bucket's lifecycle rule deletes first because it is the oldest object.
  * @throws BackupError
  */
-async function findArchive(place: Place, problems: Problem[]): Promise<Archive> {
+async function findArchive(location: BackupLocation, problems: Problem[]): Promise<Archive> {
   try {
-    return await readArchive(place, problems);
+    return await readArchive(location, problems);
   } catch (error) {
-    const standIn = hasCode(error, 'MISSING') ? await archiveInManifests(place) : null;
+    const standIn = hasCode(error, 'MISSING') ? await archiveInManifests(location) : null;
     if (standIn === null) throw error;
     return standIn;
   }
@@ -55,17 +55,18 @@ async function findArchive(place: Place, problems: Problem[]): Promise<Archive> 
  * Reads archive.json, or derives it from the manifests if it is corrupt or unreadable.
  * @throws BackupError
  */
-export async function readArchive(place: Place, problems: Problem[] = []): Promise<Archive> {
+export async function readArchive(location: BackupLocation, problems: Problem[] = []): Promise<Archive> {
   const read = async (name: string): Promise<Archive> => {
-    const { archive, createdAtMs, source } = await readDocument(place, 'archive', null, name);
+    const { archive, createdAtMs, source } = await readDocument(location, 'archive', null, name);
     return { archive, createdAtMs, source };
   };
-  const found = await readListed(place, ARCHIVE_NAME, read, problems);
+  const found = await readListed(location, ARCHIVE_NAME, read, problems);
   if (found !== null) return found;
   const error = problems.at(-1)?.error;
   if (error === undefined)
-    throw new BackupError('MISSING', `${place.description} has no backups: ${ARCHIVE_NAME} is missing.`);
-  const standIn = error.code === 'DAMAGED' || error.code === 'PLACE' ? await archiveInManifests(place) : null;
+    throw new BackupError('MISSING', `${location.description} has no backups: ${ARCHIVE_NAME} is missing.`);
+  const standIn =
+    error.code === 'DAMAGED' || error.code === 'PLACE' ? await archiveInManifests(location) : null;
   if (standIn === null) throw error;
   return standIn;
 }
@@ -78,17 +79,17 @@ export async function readArchive(place: Place, problems: Problem[] = []): Promi
  */
 export async function openArchive(
   { clock, random }: Pick<Platform, 'clock' | 'random'>,
-  place: Place,
+  location: BackupLocation,
   source: SourceDescription,
   formerId?: string,
 ): Promise<Archive> {
-  const found = await readArchive(place).catch(async (error: unknown) => {
+  const found = await readArchive(location).catch(async (error: unknown) => {
     if (!hasCode(error, 'MISSING')) throw error;
-    const former = await archiveInManifests(place);
+    const former = await archiveInManifests(location);
     const content = { createdAtMs: clock.nowMs(), source: former?.source ?? source };
     const id = former?.archive ?? formerId ?? random.hex(32);
-    await place.create(ARCHIVE_NAME, encodeDocument(place.hash, 'archive', id, content));
-    return await readArchive(place);
+    await location.create(ARCHIVE_NAME, encodeDocument(location.hash, 'archive', id, content));
+    return await readArchive(location);
   });
   const { kind, name } = found.source;
   const isOtherName = name !== null && source.name !== null && name !== source.name;
@@ -96,16 +97,16 @@ export async function openArchive(
     const owner = name === null ? `a ${kind}` : `the group ${name}`;
     throw new BackupError(
       'FOREIGN',
-      `${place.description} holds the backups of ${owner}. Use a separate location for each deployment.`,
+      `${location.description} holds the backups of ${owner}. Use a separate location for each deployment.`,
     );
   }
   return found;
 }
 
 /** The archive according to the newest readable manifest. */
-async function archiveInManifests(place: Place): Promise<Archive | null> {
+async function archiveInManifests(location: BackupLocation): Promise<Archive | null> {
   const read = async (name: string): Promise<Archive> => {
-    const { archive, atMs, origin, isWhole, files } = await readDocument(place, 'manifest', null, name);
+    const { archive, atMs, origin, isWhole, files } = await readDocument(location, 'manifest', null, name);
     const isCluster = !isWhole || files.some(({ slots }) => slots !== null);
     return {
       archive,
@@ -113,39 +114,41 @@ async function archiveInManifests(place: Place): Promise<Archive | null> {
       source: { kind: origin?.kind ?? (isCluster ? 'cluster' : 'server'), name: origin?.name ?? null },
     };
   };
-  for (const name of (await place.list(SNAPSHOTS)).reverse()) {
-    const found = MANIFEST_NAME.test(name) ? await readListed(place, name, read, []) : null;
+  for (const name of (await location.list(SNAPSHOTS)).reverse()) {
+    const found = MANIFEST_NAME.test(name) ? await readListed(location, name, read, []) : null;
     if (found !== null) return found;
   }
   return null;
 }
 
 /** @throws BackupError */
-export async function readCatalog(place: Place): Promise<Catalog> {
+export async function readCatalog(location: BackupLocation): Promise<Catalog> {
   const problems: Problem[] = [];
-  const identity = await findArchive(place, problems);
+  const identity = await findArchive(location, problems);
   const { archive } = identity;
   const readAll = async <Item>(names: string[], read: (name: string) => Promise<Item>): Promise<Item[]> => {
-    const items = await inParallel(names, READS_AT_ONCE, (name) => readListed(place, name, read, problems));
+    const items = await inParallel(names, MAX_CONCURRENT_READS, (name) =>
+      readListed(location, name, read, problems),
+    );
     return items.filter((item) => item !== null);
   };
   const list = async (
-    folder: string,
+    directory: string,
     pattern: RegExp,
     after?: string,
     through?: string,
   ): Promise<string[]> => {
-    const names = await place.list(folder, after, through);
+    const names = await location.list(directory, after, through);
     for (const name of names.filter((listed) => listed.endsWith(`/${UNLISTED}`)))
       problems.push({
         name,
-        error: new BackupError('PLACE', `${place.description}/${name}: Permission denied`),
+        error: new BackupError('PLACE', `${location.description}/${name}: Permission denied`),
       });
     return names.filter((name) => pattern.test(name));
   };
 
   const indexes = await readAll(await list(INDEXES, INDEX_NAME), (name) =>
-    readDocument(place, 'index', archive, name),
+    readDocument(location, 'index', archive, name),
   );
   // The segments of a lost index are read one by one.
   const hasHole =
@@ -155,13 +158,13 @@ export async function readCatalog(place: Place): Promise<Catalog> {
     hasHole || indexes.length === 0 ? [] : await list(SEGMENTS, SEGMENT_NAME, '', indexes[0].after);
   const names = withoutIndexed([...early, ...(await list(SEGMENTS, SEGMENT_NAME, listFrom))], indexes);
   const loose = await readAll(names, async (name) =>
-    summaryOf(name, justBefore(name), await readSegment(place, archive, name)),
+    summaryOf(name, justBefore(name), await readSegment(location, archive, name)),
   );
   const summaries = [...indexes, ...loose];
   const manifests = await readAll(await list(SNAPSHOTS, MANIFEST_NAME), (name) =>
-    readManifest(place, archive, name),
+    readManifest(location, archive, name),
   );
-  const notes = await place.list(NOTES);
+  const notes = await location.list(NOTES);
   return { ...identity, manifests, summaries, notes, indexCount: indexes.length, problems };
 }
 
@@ -169,24 +172,24 @@ export async function readCatalog(place: Place): Promise<Catalog> {
  * The catalog for a listing or a restore. A backup with a file that is missing, unreadable or cut off is one of its problems.
  * @throws BackupError
  */
-export async function readRestorable(place: Place): Promise<Catalog> {
-  const catalog = await readCatalog(place);
+export async function readRestorable(location: BackupLocation): Promise<Catalog> {
+  const catalog = await readCatalog(location);
   const problems = [...catalog.problems];
   const isIntact = async (manifest: Manifest): Promise<boolean> => {
     for (const file of snapshotsOf(manifest)) {
       try {
-        await checkSize(place, file);
+        await checkSize(location, file);
       } catch (error) {
         if (!(error instanceof BackupError)) throw error;
         // Retention may have deleted the backup since the catalog was read. It deletes the manifest first.
-        if ((await place.list(snapshotName(file.id, ''))).includes(manifestName(file.id)))
+        if ((await location.list(snapshotName(file.id, ''))).includes(manifestName(file.id)))
           problems.push({ name: snapshotName(file.id, file.name), error });
         return false;
       }
     }
     return true;
   };
-  const verdicts = await inParallel(catalog.manifests, READS_AT_ONCE, isIntact);
+  const verdicts = await inParallel(catalog.manifests, MAX_CONCURRENT_READS, isIntact);
   return { ...catalog, manifests: catalog.manifests.filter((_, at) => verdicts[at]), problems };
 }
 
@@ -197,7 +200,7 @@ function justBefore(name: string): string {
 
 /** Reads an object of a listing. Null if retention has deleted it since, or if it has a problem. */
 export async function readListed<Item>(
-  place: Place,
+  location: BackupLocation,
   name: string,
   read: (name: string) => Promise<Item>,
   problems: Problem[],
@@ -206,7 +209,7 @@ export async function readListed<Item>(
     return await read(name);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    if (error.code === 'PLACE') await expectAnswer(place, error);
+    if (error.code === 'PLACE') await expectStorageResponds(location, error);
     if (error.code !== 'MISSING') problems.push({ name, error });
     return null;
   }
@@ -216,8 +219,8 @@ export async function readListed<Item>(
  * Checks that the storage still responds, because only then does a failure concern a single object.
  * @throws the failure
  */
-export async function expectAnswer(place: Place, failure: Error): Promise<void> {
-  await place.list(INDEXES, '~').catch(() => Promise.reject(failure));
+export async function expectStorageResponds(location: BackupLocation, failure: Error): Promise<void> {
+  await location.list(INDEXES, '~').catch(() => Promise.reject(failure));
 }
 
 /** The segment names that no index covers. Both lists are in ascending order. */

@@ -3,10 +3,10 @@
  * the SHA-256 of the compact JSON of all other fields.
  */
 import * as v from 'valibot';
-import { count, type Shaped } from '../../../base/platform/json-shapes.js';
+import { count, type Shaped } from '../../../base/platform/json-schemas.js';
 import type { Hashing } from '../../../base/platform/platform.js';
 import { BackupError } from '../errors.js';
-import { readWhole, type Place } from '../place.js';
+import { readAll, type BackupLocation } from '../backup-location.js';
 import { DOCUMENTS, ENCRYPTED_VERSION, PLAIN_VERSION } from './types.js';
 
 type DocumentKind = keyof typeof DOCUMENTS;
@@ -39,18 +39,18 @@ export function encodeDocument(
  * @throws BackupError
  */
 export async function readDocument<Kind extends DocumentKind>(
-  place: Place,
+  location: BackupLocation,
   kind: Kind,
   archive: string | null,
   name: string,
   head?: Buffer,
 ): Promise<Document<Kind>> {
-  const bytes = head ?? (await readWhole(place, name));
+  const bytes = head ?? (await readAll(location, name));
   let parsed: unknown;
   try {
     parsed = JSON.parse(bytes.toString());
   } catch {
-    throw damaged(name, 'it is not JSON');
+    throw corrupt(name, 'it is not JSON');
   }
   if (!v.is(versioned, parsed) || parsed.format !== `vedette-backup-${kind}`)
     throw new BackupError('FOREIGN', `${name} is not a Vedette backup ${kind}.`);
@@ -59,16 +59,16 @@ export async function readDocument<Kind extends DocumentKind>(
       'VERSION',
       `${name} has version ${parsed.version} of the format, and needs a later release.`,
     );
-  if (!v.is(sealed, parsed)) throw damaged(name, 'it has no checksum');
+  if (!v.is(sealed, parsed)) throw corrupt(name, 'it has no checksum');
   const { checksum, ...fields } = parsed;
-  if (checksum !== checksumOf(place.hash, fields)) throw damaged(name, 'its checksum is wrong');
+  if (checksum !== checksumOf(location.hash, fields)) throw corrupt(name, 'its checksum is wrong');
   if (archive !== null && parsed.archive !== archive)
     throw new BackupError('FOREIGN', `${name} belongs to another archive.`);
-  if (!v.is(DOCUMENTS[kind], parsed)) throw damaged(name, 'a field is missing or invalid');
+  if (!v.is(DOCUMENTS[kind], parsed)) throw corrupt(name, 'a field is missing or invalid');
   return parsed as Document<Kind>;
 }
 
-export function damaged(name: string, reason: string): BackupError {
+export function corrupt(name: string, reason: string): BackupError {
   return new BackupError('DAMAGED', `${name} is corrupt: ${reason}.`);
 }
 

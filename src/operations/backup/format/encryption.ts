@@ -4,21 +4,21 @@
  */
 import { CipherError } from '../../../base/platform/storage.js';
 import { BackupError } from '../errors.js';
-import type { Place } from '../place.js';
-import { damaged } from './documents.js';
+import type { BackupLocation } from '../backup-location.js';
+import { corrupt } from './documents.js';
 
 interface Encrypted {
   readonly recipients?: readonly string[];
 }
 
-export function canRead({ decryptor }: Place, { recipients }: Encrypted): boolean {
+export function canRead({ decryptor }: BackupLocation, { recipients }: Encrypted): boolean {
   return recipients === undefined || recipients.some((key) => decryptor?.publicKeys.includes(key));
 }
 
 /** @throws BackupError */
-export function expectKey(place: Place, name: string, data: Encrypted): void {
-  if (canRead(place, data)) return;
-  const given = place.decryptor?.publicKeys.join(', ');
+export function expectKey(location: BackupLocation, name: string, data: Encrypted): void {
+  if (canRead(location, data)) return;
+  const given = location.decryptor?.publicKeys.join(', ');
   const way =
     given === undefined ? 'Pass the key file with --identity' : `--identity has only that of ${given}`;
   throw new BackupError(
@@ -29,17 +29,17 @@ export function expectKey(place: Place, name: string, data: Encrypted): void {
 
 /** Data without recipients pass unchanged. @throws BackupError */
 export async function* decrypted(
-  place: Place,
+  location: BackupLocation,
   name: string,
   data: Encrypted,
   bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
 ): AsyncIterable<Buffer> {
-  expectKey(place, name, data);
+  expectKey(location, name, data);
   try {
-    yield* data.recipients === undefined || place.decryptor === undefined
+    yield* data.recipients === undefined || location.decryptor === undefined
       ? bytes
-      : place.decryptor.apply(bytes);
+      : location.decryptor.apply(bytes);
   } catch (error) {
-    throw error instanceof CipherError ? damaged(name, error.message) : error;
+    throw error instanceof CipherError ? corrupt(name, error.message) : error;
   }
 }

@@ -4,7 +4,7 @@ import { distinctForks, joinRanges } from './summaries.js';
 import type { Fork, Manifest, MasterPosition, Position, StreamRange, Summary } from './types.js';
 
 /** The parts of a catalog that determine the restore points. */
-export interface Contents {
+export interface ArchiveContents {
   readonly manifests: readonly Manifest[];
   readonly summaries: readonly Summary[];
   /** The names of the notes; see notes.ts. */
@@ -29,7 +29,7 @@ export class Histories {
   private readonly bases: readonly Base[];
   private readonly relatives = new Map<string, ReadonlyMap<string, number>>();
 
-  constructor({ manifests, summaries }: Contents) {
+  constructor({ manifests, summaries }: ArchiveContents) {
     this.forks = distinctForks(summaries.flatMap(({ forks }) => forks));
     this.ranges = joinRanges(summaries.flatMap(({ ranges }) => ranges));
     this.bases = manifests
@@ -89,7 +89,7 @@ export class Histories {
   }
 
   /** Whether a range has bytes on the path from an offset to a target. */
-  isOnWay(range: StreamRange, from: number, target: Position): boolean {
+  isOnPath(range: StreamRange, from: number, target: Position): boolean {
     const to = Math.min(range.to, target.offset, this.sharedUntil(target.replid, range.replid));
     return Math.max(range.from, from) < to;
   }
@@ -98,7 +98,7 @@ export class Histories {
   steps<Range extends StreamRange>(ranges: readonly Range[], start: number, target: Position): Step<Range>[] {
     const steps: Step<Range>[] = [];
     let from = start;
-    const usable = ranges.filter((range) => this.isOnWay(range, start, target));
+    const usable = ranges.filter((range) => this.isOnPath(range, start, target));
     for (const range of usable.sort((a, b) => a.from - b.from)) {
       if (range.from > from) break;
       const to = Math.min(range.to, target.offset, this.sharedUntil(target.replid, range.replid));

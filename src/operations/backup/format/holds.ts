@@ -7,8 +7,8 @@
  */
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { hasCode } from '../errors.js';
-import { readWhole, type Place } from '../place.js';
-import { idIn, idOf, manifestName, snapshotName } from './names.js';
+import { readAll, type BackupLocation } from '../backup-location.js';
+import { idIn, idOf, manifestName, snapshotName } from './object-names.js';
 
 const SUFFIX = '.hold';
 const RENEWAL_MS = 10 * 60_000;
@@ -34,18 +34,18 @@ export class Holds {
   /** @param onRefusal called if the user may read the location, but not write to it */
   constructor(
     private readonly machine: Pick<Platform, 'clock' | 'timers' | 'random'>,
-    private readonly place: Place,
+    private readonly location: BackupLocation,
     private readonly onRefusal: (reason: string) => void,
   ) {}
 
   /** @throws BackupError if a snapshot has been deleted meanwhile */
-  async take(ids: readonly string[]): Promise<void> {
+  async acquire(ids: readonly string[]): Promise<void> {
     for (const id of ids) this.ids.add(id);
     if (!(await this.renew())) return;
     this.timer ??= this.machine.timers.every(RENEWAL_MS, () => {
       this.renewing = this.renewing.then(() => this.renew());
     });
-    for (const id of this.ids) await readWhole(this.place, manifestName(id));
+    for (const id of this.ids) await readAll(this.location, manifestName(id));
   }
 
   async release(): Promise<void> {
@@ -60,7 +60,7 @@ export class Holds {
     try {
       for (const id of this.ids) {
         const name = snapshotName(id, idOf(clock.nowMs(), random.hex(8)) + SUFFIX);
-        await this.place.create(name, Buffer.alloc(0), true);
+        await this.location.create(name, Buffer.alloc(0), true);
         this.names.push(name);
       }
     } catch (error) {
@@ -74,6 +74,6 @@ export class Holds {
 
   /** Deletes holds. One that cannot be deleted expires by itself. */
   private async remove(names: readonly string[]): Promise<void> {
-    await Promise.allSettled(names.map((name) => this.place.remove(name)));
+    await Promise.allSettled(names.map((name) => this.location.remove(name)));
   }
 }

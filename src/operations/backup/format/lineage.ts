@@ -3,9 +3,9 @@
  *
  * Servers forget old replication histories, so the writes of a state are traced from one state to the next.
  */
-import { compareDatasets, type Comparison } from '../../../replication/dataset/comparison.js';
+import { compareDatasets, type Comparison } from '../../../replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity, ShardPosition } from '../../../replication/dataset/identity.js';
-import { Histories, type Contents } from './histories.js';
+import { Histories, type ArchiveContents } from './histories.js';
 import { hasNote } from './notes.js';
 import { identityOfBackup, identityOfSpan } from './recorded-identity.js';
 import { isMidRestore, systemOf } from './snapshots.js';
@@ -42,7 +42,7 @@ export interface Loss extends Comparison {
 }
 
 /** The stages of an archive, in the order of their ends. */
-export function stagesOf(contents: Contents): Stage[] {
+export function stagesOf(contents: ArchiveContents): Stage[] {
   const histories = new Histories(contents);
   const periods = new Map<string, { first: Span; last: Span }>();
   for (const span of restorableSpans(contents, histories)) {
@@ -83,7 +83,7 @@ export function stagesOf(contents: Contents): Stage[] {
 }
 
 /** The data losses, oldest first. The newest stage is no loss, and neither is one without keys. */
-export function lossesOf(contents: Contents, stages = stagesOf(contents)): Loss[] {
+export function lossesOf(contents: ArchiveContents, stages = stagesOf(contents)): Loss[] {
   const restoreStartsMs = contents.summaries
     .flatMap(({ restores }) => restores ?? [])
     .flatMap(({ atMs, isEnd }) => (isEnd ? [] : atMs));
@@ -122,7 +122,7 @@ export function lossesOf(contents: Contents, stages = stagesOf(contents)): Loss[
 }
 
 /** The losses whose restore points retention spares. */
-export function sparedLosses(contents: Contents): Loss[] {
+export function sparedLosses(contents: ArchiveContents): Loss[] {
   return lossesOf(contents).filter(({ isDeleted }) => !isDeleted);
 }
 

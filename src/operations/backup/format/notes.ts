@@ -5,9 +5,9 @@
  * - `restored`: the data that were lost at this time were restored into the deployment that lacked them.
  * - `refused`: at this time the dataset with the id in the name ran beside the owner of the location, so it is no successor.
  */
-import type { Place } from '../place.js';
-import type { Contents } from './histories.js';
-import { idIn, idOf, NOTES } from './names.js';
+import type { BackupLocation } from '../backup-location.js';
+import type { ArchiveContents } from './histories.js';
+import { idIn, idOf, NOTES } from './object-names.js';
 
 export type NoteKind = 'deleted' | 'restored' | 'refused';
 
@@ -15,15 +15,20 @@ export type NoteKind = 'deleted' | 'restored' | 'refused';
  * @param subject hexadecimal
  * @throws BackupError
  */
-export async function writeNote(place: Place, kind: NoteKind, atMs: number, subject = '0'): Promise<void> {
-  await place.create(`${NOTES}${idOf(atMs, subject)}.${kind}`, Buffer.alloc(0), true);
+export async function writeNote(
+  location: BackupLocation,
+  kind: NoteKind,
+  atMs: number,
+  subject = '0',
+): Promise<void> {
+  await location.create(`${NOTES}${idOf(atMs, subject)}.${kind}`, Buffer.alloc(0), true);
 }
 
 /** The times of the notes of a kind. */
-export function noteTimes({ notes = [] }: Contents, kind: NoteKind, subject = '0'): number[] {
+export function noteTimes({ notes = [] }: ArchiveContents, kind: NoteKind, subject = '0'): number[] {
   return notes.flatMap((name) => (name.endsWith(`-${subject}.${kind}`) ? (idIn(name)?.atMs ?? []) : []));
 }
 
-export function hasNote(contents: Contents, kind: NoteKind, atMs: number): boolean {
+export function hasNote(contents: ArchiveContents, kind: NoteKind, atMs: number): boolean {
   return noteTimes(contents, kind).includes(atMs);
 }

@@ -2,14 +2,14 @@
 import type { DatasetLabel } from '../../../replication/dataset/identity.js';
 import { BackupError } from '../errors.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
-import type { Place } from '../place.js';
-import { READS_AT_ONCE, readListed, type Catalog, type Problem } from './catalog.js';
-import { cutAt, type CutPart } from './cuts.js';
+import type { BackupLocation } from '../backup-location.js';
+import { MAX_CONCURRENT_READS, readListed, type Catalog, type Problem } from './catalog.js';
+import { cutAt, type ShardCut } from './point-in-time-offsets.js';
 import { Histories, type Step } from './histories.js';
-import { SEGMENT_NAME, SEGMENTS } from './names.js';
+import { SEGMENT_NAME, SEGMENTS } from './object-names.js';
 import { readPiece, readSegment, type Segment, type StoredPiece } from './segments.js';
 import { snapshotsOf, type StoredSnapshot } from './snapshots.js';
-import { momentAtOrBefore, restorableSpans, timelineOf, type Gap } from './timeline.js';
+import { restorePointAtOrBefore, restorableSpans, timelineOf, type Gap } from './timeline.js';
 import type { Silence, SlotRanges, Summary } from './types.js';
 
 /** One dataset to restore: load the snapshot, apply the steps as a replica would, and keep the keys of the slots. */
@@ -42,9 +42,13 @@ export interface RestorePlan {
  * @param untilMs Infinity for the newest restore point
  * @throws BackupError
  */
-export async function planRestore(place: Place, catalog: Catalog, untilMs: number): Promise<RestorePlan> {
+export async function planRestore(
+  location: BackupLocation,
+  catalog: Catalog,
+  untilMs: number,
+): Promise<RestorePlan> {
   const timeline = timelineOf(catalog);
-  const atMs = momentAtOrBefore(timeline, untilMs);
+  const atMs = restorePointAtOrBefore(timeline, untilMs);
   if (atMs === null) {
     const first = timeline.windows.at(0);
     const reason =
@@ -52,7 +56,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
         ? 'no complete backup'
         : `no restore point before ${new Date(first.fromMs).toISOString()}`;
     throw (
-      catalog.problems.at(0)?.error ?? new BackupError('NO_MOMENT', `${place.description} has ${reason}.`)
+      catalog.problems.at(0)?.error ?? new BackupError('NO_MOMENT', `${location.description} has ${reason}.`)
     );
   }
   const gap = timeline.gaps.find(({ fromMs, toMs }) => fromMs < untilMs && untilMs < toMs) ?? null;
@@ -63,7 +67,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   }
 
   const histories = new Histories(catalog);
-  const segments = new SegmentReader(place, catalog, atMs);
+  const segments = new SegmentReader(location, catalog, atMs);
   const span = restorableSpans(catalog, histories).find(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs);
   const near = await segments.of(({ spans }) =>
     spans.some(({ period, fromMs, toMs }) => period === span?.period && fromMs <= atMs && atMs <= toMs),
@@ -74,7 +78,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
   const before = checkpoints.findLast((checkpoint) => checkpoint.atMs <= atMs);
   const next = checkpoints.find((checkpoint) => checkpoint.atMs > atMs);
   const isBracketed = before !== undefined && near.some((segment) => brackets(segment, before.period, atMs));
-  if (!isBracketed) throw segments.lack(`the segment of ${new Date(atMs).toISOString()}`);
+  if (!isBracketed) throw segments.missingError(`the segment of ${new Date(atMs).toISOString()}`);
 
   // Bytes that arrive before their checkpoint may be in an earlier segment.
   const arrived = await segments.of(({ ranges }) =>
@@ -89,7 +93,7 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
     spans.flatMap(({ toMs, ends }) => (toMs <= atMs ? ends : [])),
   );
   const evidence = { histories, pieces, marks: timeline.marks, earlier };
-  const hasBases = (parts: CutPart[]): boolean =>
+  const hasBases = (parts: ShardCut[]): boolean =>
     parts.every(({ position }) => histories.basesOf(position).length > 0);
   let cut = cutAt(atMs, before, next, evidence);
   // At the start of a window a snapshot may be a little ahead of the last checkpoint.
@@ -100,19 +104,19 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
     const bases = histories.basesOf(position);
     // A later snapshot of an idle server has the same data, but may need another key.
     const snapshot = bases.findLast((base) => base.atMs <= atMs) ?? bases.at(-1);
-    if (snapshot === undefined) throw segments.lack(`a snapshot of history ${position.replid}`);
+    if (snapshot === undefined) throw segments.missingError(`a snapshot of history ${position.replid}`);
     const from = snapshot.position.offset;
-    const onWay = await segments.of(({ ranges }) =>
-      ranges.some((range) => histories.isOnWay(range, from, position)),
+    const onPath = await segments.of(({ ranges }) =>
+      ranges.some((range) => histories.isOnPath(range, from, position)),
     );
     const steps = histories.steps(
-      onWay.flatMap((segment) => segment.pieces),
+      onPath.flatMap((segment) => segment.pieces),
       from,
       position,
     );
     const reached = steps.at(-1)?.to ?? from;
     if (reached < position.offset)
-      throw segments.lack(`the stream of history ${position.replid} after offset ${reached}`);
+      throw segments.missingError(`the stream of history ${position.replid} after offset ${reached}`);
     parts.push({ snapshot, steps, slots, lostBytes });
   }
   return {
@@ -126,11 +130,11 @@ export async function planRestore(place: Place, catalog: Catalog, untilMs: numbe
 }
 
 /** The checked bytes of the stream after a part's snapshot. @throws BackupError */
-export async function* readSteps(place: Place, steps: PlanPart['steps']): AsyncIterable<Buffer> {
+export async function* readSteps(location: BackupLocation, steps: PlanPart['steps']): AsyncIterable<Buffer> {
   const readAhead = 4;
   for (let at = 0; at < steps.length; at += readAhead) {
     yield* await inParallel(steps.slice(at, at + readAhead), readAhead, async ({ range, from, to }) =>
-      (await readPiece(place, range)).subarray(from - range.from, to - range.from),
+      (await readPiece(location, range)).subarray(from - range.from, to - range.from),
     );
   }
 }
@@ -149,39 +153,41 @@ class SegmentReader {
   private readonly listings = new Map<Summary, string[]>();
 
   constructor(
-    private readonly place: Place,
+    private readonly location: BackupLocation,
     private readonly catalog: Catalog,
     private readonly wantedMs: number,
   ) {}
 
   async of(isWanted: (summary: Summary) => boolean): Promise<Segment[]> {
-    const { place, catalog, known } = this;
+    const { location, catalog, known } = this;
     const names = new Set<string>();
     for (const [at, summary] of catalog.summaries.entries()) {
       if (!isWanted(summary)) continue;
       for (const name of at < catalog.indexCount ? await this.namesIn(summary) : [summary.through])
         names.add(name);
     }
-    const read = (name: string): Promise<Segment> => readSegment(place, catalog.archive, name);
-    const segments = await inParallel([...names].sort(), READS_AT_ONCE, async (name) => {
-      if (!known.has(name)) known.set(name, await readListed(place, name, read, this.problems));
+    const read = (name: string): Promise<Segment> => readSegment(location, catalog.archive, name);
+    const segments = await inParallel([...names].sort(), MAX_CONCURRENT_READS, async (name) => {
+      if (!known.has(name)) known.set(name, await readListed(location, name, read, this.problems));
       return known.get(name) ?? null;
     });
     return segments.filter((segment) => segment !== null);
   }
 
   /** The error for something that the catalog lists, but that is missing. */
-  lack(thing: string): BackupError {
+  missingError(thing: string): BackupError {
     const { code, message } =
-      this.problems.at(0)?.error ?? new BackupError('MISSING', `${this.place.description} lacks ${thing}.`);
-    const whole = this.catalog.manifests.findLast(({ isWhole, atMs }) => isWhole && atMs <= this.wantedMs);
-    const way =
-      whole === undefined ? '' : ` With --until you can choose ${new Date(whole.atMs).toISOString()}.`;
-    return new BackupError(code, message + way);
+      this.problems.at(0)?.error ??
+      new BackupError('MISSING', `${this.location.description} lacks ${thing}.`);
+    const intact = this.catalog.manifests.findLast(({ isWhole, atMs }) => isWhole && atMs <= this.wantedMs);
+    const path =
+      intact === undefined ? '' : ` With --until you can choose ${new Date(intact.atMs).toISOString()}.`;
+    return new BackupError(code, message + path);
   }
 
   private async namesIn(index: Summary): Promise<string[]> {
-    const names = this.listings.get(index) ?? (await this.place.list(SEGMENTS, index.after, index.through));
+    const names =
+      this.listings.get(index) ?? (await this.location.list(SEGMENTS, index.after, index.through));
     this.listings.set(index, names);
     return names.filter((name) => SEGMENT_NAME.test(name));
   }

@@ -1,13 +1,13 @@
 /** A segment is one line of JSON, followed by the bytes of its pieces: as the servers sent them, or each encrypted with age. */
 import type { Hashing } from '../../../base/platform/platform.js';
-import { joined, readWhole, type Place } from '../place.js';
-import { damaged, encodeDocument, readDocument, sha256Of } from './documents.js';
+import { joined, readAll, type BackupLocation } from '../backup-location.js';
+import { corrupt, encodeDocument, readDocument, sha256Of } from './documents.js';
 import { decrypted } from './encryption.js';
 import type { Piece, SegmentHeader } from './types.js';
 
 const LF = 10;
 const FIRST_READ_BYTES = 64 * 1024;
-const MOST_HEADER_BYTES = 256 * 1024 * 1024;
+const MAX_HEADER_BYTES = 256 * 1024 * 1024;
 
 export interface Segment extends SegmentHeader {
   readonly name: string;
@@ -32,7 +32,7 @@ export function encodeSegment(
 
 /** A piece and its bytes in the form in which they are stored. */
 export async function encodePiece(
-  { hash, encryptor }: Place,
+  { hash, encryptor }: BackupLocation,
   piece: Omit<Piece, 'sha256'>,
   plain: Buffer,
 ): Promise<{ piece: Piece; bytes: Buffer }> {
@@ -46,38 +46,42 @@ function storedBytes({ sizeBytes, from, to }: Piece): number {
 }
 
 /** Reads the header, and checks that the last byte is there. @throws BackupError */
-export async function readSegment(place: Place, archive: string | null, name: string): Promise<Segment> {
-  for (let length = FIRST_READ_BYTES; length <= MOST_HEADER_BYTES; length *= 8) {
-    const bytes = await readWhole(place, name, { start: 0, length });
+export async function readSegment(
+  location: BackupLocation,
+  archive: string | null,
+  name: string,
+): Promise<Segment> {
+  for (let length = FIRST_READ_BYTES; length <= MAX_HEADER_BYTES; length *= 8) {
+    const bytes = await readAll(location, name, { start: 0, length });
     let end = bytes.indexOf(LF) + 1;
     if (end === 0 && bytes.length < length) break;
     if (end === 0) continue;
-    const header = await readDocument(place, 'segment', archive, name, bytes.subarray(0, end));
+    const header = await readDocument(location, 'segment', archive, name, bytes.subarray(0, end));
     const pieces = header.pieces.map((piece) => {
       const start = end;
       end += storedBytes(piece);
       return { ...piece, segment: name, start };
     });
-    if (end > bytes.length && (await readWhole(place, name, { start: end - 1, length: 1 })).length === 0)
-      throw damaged(name, 'it is truncated');
+    if (end > bytes.length && (await readAll(location, name, { start: end - 1, length: 1 })).length === 0)
+      throw corrupt(name, 'it is truncated');
     return { ...header, name, pieces };
   }
-  throw damaged(name, 'its header is unterminated');
+  throw corrupt(name, 'its header is unterminated');
 }
 
 /** Reads and checks the bytes of a piece. @throws BackupError */
-export async function readPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
-  return await joined(decrypted(place, piece.segment, piece, [await readStoredPiece(place, piece)]));
+export async function readPiece(location: BackupLocation, piece: StoredPiece): Promise<Buffer> {
+  return await joined(decrypted(location, piece.segment, piece, [await readStoredPiece(location, piece)]));
 }
 
 /**
  * Reads and checks the stored bytes of a piece, without decrypting them.
  * @throws BackupError
  */
-export async function readStoredPiece(place: Place, piece: StoredPiece): Promise<Buffer> {
+export async function readStoredPiece(location: BackupLocation, piece: StoredPiece): Promise<Buffer> {
   const length = storedBytes(piece);
-  const bytes = await readWhole(place, piece.segment, { start: piece.start, length });
-  if (bytes.length < length) throw damaged(piece.segment, 'it is truncated');
-  if (sha256Of(place.hash, bytes) !== piece.sha256) throw damaged(piece.segment, 'its checksum is wrong');
+  const bytes = await readAll(location, piece.segment, { start: piece.start, length });
+  if (bytes.length < length) throw corrupt(piece.segment, 'it is truncated');
+  if (sha256Of(location.hash, bytes) !== piece.sha256) throw corrupt(piece.segment, 'its checksum is wrong');
   return bytes;
 }

@@ -1,12 +1,12 @@
 /** Writes and reads the RDB files of an archive and their manifests. */
 import { Crc64 } from '../../../data/rdb/crc64.js';
 import { BackupError } from '../errors.js';
-import { readWhole, type Place } from '../place.js';
+import { readAll, type BackupLocation } from '../backup-location.js';
 import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
-import { damaged, encodeDocument, readDocument } from './documents.js';
+import { corrupt, encodeDocument, readDocument } from './documents.js';
 import { decrypted } from './encryption.js';
-import { manifestName, snapshotName } from './names.js';
+import { manifestName, snapshotName } from './object-names.js';
 import { MarkerSearch } from './restore-marker.js';
 import type { Manifest, SnapshotFile } from './types.js';
 
@@ -36,16 +36,16 @@ export function isMidRestore({ files }: Manifest): boolean {
 }
 
 export async function writeSnapshot(
-  place: Place,
+  location: BackupLocation,
   id: string,
   plainName: string,
   bytes: Iterable<Buffer> | AsyncIterable<Buffer>,
   expectedBytes?: number,
 ): Promise<Pick<SnapshotFile, 'name' | 'sizeBytes' | 'sha256' | 'crc64' | 'recipients' | 'isMidRestore'>> {
-  const { encryptor } = place;
+  const { encryptor } = location;
   const name = encryptor === undefined ? plainName : `${plainName}.age`;
   const search = new MarkerSearch();
-  const digest = checksum(place, encryptor !== undefined);
+  const digest = checksum(location, encryptor !== undefined);
   let sizeBytes = 0;
   async function* searched(): AsyncIterable<Buffer> {
     for await (const chunk of bytes) {
@@ -60,7 +60,7 @@ export async function writeSnapshot(
       yield chunk;
     }
   }
-  await place.upload(snapshotName(id, name), counted(), expectedBytes);
+  await location.upload(snapshotName(id, name), counted(), expectedBytes);
   const file = {
     name,
     sizeBytes,
@@ -73,7 +73,7 @@ export async function writeSnapshot(
   const hasMarker =
     encryptor !== undefined
       ? search.hasEntryBytes
-      : search.mayHaveMarker && (await isMarkerAKey(place, snapshotName(id, name)));
+      : search.mayHaveMarker && (await isMarkerAKey(location, snapshotName(id, name)));
   return hasMarker ? { ...file, isMidRestore: true } : file;
 }
 
@@ -81,7 +81,10 @@ export async function writeSnapshot(
  * The checksum of a file. An encrypted one gets a CRC, which finds corruption without the key and is cheap; the cipher already
  * authenticates it.
  */
-function checksum({ hash }: Place, isEncrypted: boolean): { add(bytes: Buffer): void; hex(): string } {
+function checksum(
+  { hash }: BackupLocation,
+  isEncrypted: boolean,
+): { add(bytes: Buffer): void; hex(): string } {
   if (!isEncrypted) return hash.sha256();
   const crc = new Crc64();
   return {
@@ -95,53 +98,73 @@ function checksum({ hash }: Place, isEncrypted: boolean): { add(bytes: Buffer): 
 }
 
 /** Whether the marker's bytes are a key, and not part of a value. In a snapshot whose entries cannot be read, they count as the key. */
-function isMarkerAKey(place: Place, name: string): Promise<boolean> {
-  return walkPart({ name, isChecked: true, read: () => place.read(name) }).then(
+function isMarkerAKey(location: BackupLocation, name: string): Promise<boolean> {
+  return walkPart({ name, isChecked: true, read: () => location.read(name) }).then(
     ({ hasMarker }) => hasMarker,
     (error: Error) => error instanceof RestoreError || Promise.reject(error),
   );
 }
 
 /** The bytes of a file. Corruption is only known at the end: the iteration throws a BackupError after the last bytes. */
-export function readSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
-  return decrypted(place, snapshotName(file.id, file.name), file, readStoredSnapshot(place, file));
+export function readSnapshot(location: BackupLocation, file: StoredSnapshot): AsyncIterable<Buffer> {
+  return decrypted(location, snapshotName(file.id, file.name), file, readStoredSnapshot(location, file));
 }
 
 /** As {@link readSnapshot}, but needs no key. */
-export async function* readStoredSnapshot(place: Place, file: StoredSnapshot): AsyncIterable<Buffer> {
+export async function* readStoredSnapshot(
+  location: BackupLocation,
+  file: StoredSnapshot,
+): AsyncIterable<Buffer> {
   const name = snapshotName(file.id, file.name);
-  const digest = checksum(place, file.crc64 !== undefined);
+  const digest = checksum(location, file.crc64 !== undefined);
   let sizeBytes = 0;
-  for await (const chunk of place.read(name)) {
+  for await (const chunk of location.read(name)) {
     digest.add(chunk);
     sizeBytes += chunk.length;
     yield chunk;
   }
   if (sizeBytes !== file.sizeBytes)
-    throw damaged(name, `it has ${sizeBytes} bytes instead of ${file.sizeBytes}`);
-  if (digest.hex() !== (file.crc64 ?? file.sha256)) throw damaged(name, 'its checksum is wrong');
+    throw corrupt(name, `it has ${sizeBytes} bytes instead of ${file.sizeBytes}`);
+  if (digest.hex() !== (file.crc64 ?? file.sha256)) throw corrupt(name, 'its checksum is wrong');
 }
 
 /**
  * Checks the size of a file by reading only its end.
  * @throws BackupError
  */
-export async function checkSize(place: Place, { id, name, sizeBytes }: StoredSnapshot): Promise<void> {
-  const end = await readWhole(place, snapshotName(id, name), {
+export async function checkSize(
+  location: BackupLocation,
+  { id, name, sizeBytes }: StoredSnapshot,
+): Promise<void> {
+  const end = await readAll(location, snapshotName(id, name), {
     start: Math.max(0, sizeBytes - 1),
     length: 2,
   });
-  if (end.length !== 1) throw damaged(snapshotName(id, name), `it does not have ${sizeBytes} bytes`);
+  if (end.length !== 1) throw corrupt(snapshotName(id, name), `it does not have ${sizeBytes} bytes`);
 }
 
-export async function writeManifest(place: Place, archive: string, manifest: Manifest): Promise<void> {
-  const bytes = encodeDocument(place.hash, 'manifest', archive, manifest, recipientsOf(manifest).length > 0);
+export async function writeManifest(
+  location: BackupLocation,
+  archive: string,
+  manifest: Manifest,
+): Promise<void> {
+  const bytes = encodeDocument(
+    location.hash,
+    'manifest',
+    archive,
+    manifest,
+    recipientsOf(manifest).length > 0,
+  );
   // The id is unique to this process, so an existing object is from an attempt whose reply was lost.
-  await place.create(manifestName(manifest.id), bytes, true);
+  await location.create(manifestName(manifest.id), bytes, true);
 }
 
-export async function readManifest(place: Place, archive: string, name: string): Promise<Manifest> {
-  const manifest = await readDocument(place, 'manifest', archive, name);
+export async function readManifest(
+  location: BackupLocation,
+  archive: string,
+  name: string,
+): Promise<Manifest> {
+  const manifest = await readDocument(location, 'manifest', archive, name);
   if (manifestName(manifest.id) !== name)
     throw new BackupError('FOREIGN', `${name} belongs to the backup ${manifest.id}.`);
   return manifest;

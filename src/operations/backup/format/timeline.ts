@@ -1,5 +1,5 @@
 /** The points in time that an archive can restore. Pure. */
-import { Histories, type Contents } from './histories.js';
+import { Histories, type ArchiveContents } from './histories.js';
 import type { Mark, Span } from './types.js';
 
 /** Every point in time from `fromMs` to `toMs` is restorable. A backup without a stream is a window of a single point. */
@@ -30,7 +30,7 @@ export interface RestorableSpan extends Span {
   readonly basedAtMs: number;
 }
 
-export function restorableSpans(contents: Contents, histories: Histories): RestorableSpan[] {
+export function restorableSpans(contents: ArchiveContents, histories: Histories): RestorableSpan[] {
   return contents.summaries.flatMap(({ spans }) =>
     spans.flatMap((span) => {
       const basedAtMs = span.ends.reduce(
@@ -43,7 +43,7 @@ export function restorableSpans(contents: Contents, histories: Histories): Resto
   );
 }
 
-export function timelineOf(contents: Contents): Timeline {
+export function timelineOf(contents: ArchiveContents): Timeline {
   const histories = new Histories(contents);
   const backups = contents.manifests
     .filter(({ isWhole }) => isWhole)
@@ -65,7 +65,7 @@ export function timelineOf(contents: Contents): Timeline {
 }
 
 /** The newest restore point at or before a time; null if there is none. */
-export function momentAtOrBefore({ windows }: Timeline, atMs: number): number | null {
+export function restorePointAtOrBefore({ windows }: Timeline, atMs: number): number | null {
   const window = windows.findLast(({ fromMs }) => fromMs <= atMs);
   return window === undefined ? null : Math.min(window.toMs, atMs);
 }
@@ -74,7 +74,7 @@ export function momentAtOrBefore({ windows }: Timeline, atMs: number): number | 
  * The flush commands without duplicates. Two followers, or one before and after a failover, may have seen the same command, and the first
  * sighting counts.
  */
-export function marksOf({ summaries }: Contents, histories: Histories): Mark[] {
+export function marksOf({ summaries }: ArchiveContents, histories: Histories): Mark[] {
   const seen = new Map<string, Mark[]>();
   const sorted = summaries.flatMap(({ marks }) => marks).sort((a, b) => a.atMs - b.atMs);
   return sorted.filter((mark) => {

@@ -5,7 +5,7 @@
  * at offset N has the bytes 1 to N of its history. A shard has no name of its own; its history identifies it.
  */
 import * as v from 'valibot';
-import { count, type Shaped } from '../../../base/platform/json-shapes.js';
+import { count, type Shaped } from '../../../base/platform/json-schemas.js';
 import { identityShape } from '../../../replication/dataset/identity.js';
 
 export const PLAIN_VERSION = 1;

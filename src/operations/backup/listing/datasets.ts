@@ -5,8 +5,8 @@ import { hasCode } from '../errors.js';
 import { readCatalog } from '../format/catalog.js';
 import { lossesOf, stagesOf, type Loss } from '../format/lineage.js';
 import type { SlotRanges } from '../format/types.js';
-import type { Place } from '../place.js';
-import { formatMoment } from './overview.js';
+import type { BackupLocation } from '../backup-location.js';
+import { formatRestorePoint } from './overview.js';
 
 export interface ArchivedDataset {
   readonly identity: DatasetIdentity;
@@ -20,8 +20,8 @@ export interface ArchivedDataset {
  * The latest data and those that were lost before, newest first. Empty for a new location, and if no restore point has keys.
  * @throws BackupError also if there are objects that cannot be read, and nothing else
  */
-export async function datasetsIn(place: Place): Promise<ArchivedDataset[]> {
-  const catalog = await readCatalog(place).catch((error: Error) =>
+export async function datasetsIn(location: BackupLocation): Promise<ArchivedDataset[]> {
+  const catalog = await readCatalog(location).catch((error: Error) =>
     hasCode(error, 'MISSING') ? null : Promise.reject(error),
   );
   if (catalog === null) return [];
@@ -47,21 +47,21 @@ export function keyCountOf({ shards }: Pick<DatasetIdentity, 'shards'>): number 
 /** `dataset 3f2a9c01b7de (1000 keys)`, or `the slots 0-8191`. */
 export function describeLost(loss: Loss): string {
   const { slots, identity } = loss;
-  const whole = identity.label === null ? 'the source' : `dataset ${shortId(identity.label.id)}`;
+  const datasetText = identity.label === null ? 'the source' : `dataset ${shortId(identity.label.id)}`;
   const keyCount = keyCountOf(loss);
-  const subject = slots === null ? whole : `the slots ${formatSlots(slots)}`;
+  const subject = slots === null ? datasetText : `the slots ${formatSlots(slots)}`;
   return keyCount === null ? subject : `${subject} (${counted(keyCount, 'key')})`;
 }
 
 /** The options of `vedette restore` that bring the lost data back. */
 export function optionsFor({ slots, lastMs }: Loss): string {
-  return `${slots === null ? '' : `--slots ${formatSlots(slots)} `}--until ${formatMoment(lastMs)}`;
+  return `${slots === null ? '' : `--slots ${formatSlots(slots)} `}--until ${formatRestorePoint(lastMs)}`;
 }
 
 export function lossWarning(loss: Loss): string {
   const verdict = loss.relation === 'unknown' ? 'may lack' : 'lacks';
   return (
-    `The history of ${describeLost(loss)} ended at ${formatMoment(loss.lastMs)}, and what follows ${verdict} its writes, ` +
+    `The history of ${describeLost(loss)} ended at ${formatRestorePoint(loss.lastMs)}, and what follows ${verdict} its writes, ` +
     `because ${loss.reason}. To restore them, use ${optionsFor(loss)}.`
   );
 }

@@ -2,8 +2,8 @@
 import { counted } from '../../../base/text/format.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { BackupError } from '../errors.js';
-import { READS_AT_ONCE, type Catalog } from '../format/catalog.js';
-import type { Contents } from '../format/histories.js';
+import { MAX_CONCURRENT_READS, type Catalog } from '../format/catalog.js';
+import type { ArchiveContents } from '../format/histories.js';
 import { sparedLosses, type Loss } from '../format/lineage.js';
 import {
   isMidRestore,
@@ -13,24 +13,24 @@ import {
   type StoredSnapshot,
 } from '../format/snapshots.js';
 import { joinRanges, joinSummaries } from '../format/summaries.js';
-import { momentAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
+import { restorePointAtOrBefore, timelineOf, type Timeline, type Window } from '../format/timeline.js';
 import type { Manifest, Mark, RestoreMark, Silence, SlotRanges } from '../format/types.js';
 import { inParallel } from '../../../base/platform/in-parallel.js';
-import type { Place } from '../place.js';
+import type { BackupLocation } from '../backup-location.js';
 import { walkPart } from '../restoring/dataset.js';
 import { RestoreError } from '../restoring/errors.js';
 import { slotSetOf } from '../slot-owners.js';
 
-const MOST_COUNTED_BYTES = 64 * 1024;
+const MAX_COUNTED_BYTES = 64 * 1024;
 
 export const MID_RESTORE_TEXT =
   'was taken during an incomplete restore, so keys may be missing, and it replaces no complete backup. ' +
   'Finish that restore, or end it with `vedette restore --serve-incomplete` if the data are right';
 
 /** An event with the last restore point before it, or null. A flush that blocks its master for long lies in a gap. */
-type Placed<Event> = Event & { readonly beforeMs: number | null };
-export type Restore = Placed<RestoreMark>;
-export type Flush = Placed<Mark>;
+type WithRestorePoint<Event> = Event & { readonly beforeMs: number | null };
+export type Restore = WithRestorePoint<RestoreMark>;
+export type Flush = WithRestorePoint<Mark>;
 
 export interface Overview extends Timeline {
   readonly marks: readonly Flush[];
@@ -47,25 +47,31 @@ export interface Overview extends Timeline {
 }
 
 /** @throws BackupError */
-export async function overviewOf(place: Place, catalog: Catalog): Promise<Overview> {
+export async function overviewOf(location: BackupLocation, catalog: Catalog): Promise<Overview> {
   const timeline = timelineOf(catalog);
-  const manifests = await inParallel(catalog.manifests, READS_AT_ONCE, (manifest) =>
-    withKeys(place, manifest),
+  const manifests = await inParallel(catalog.manifests, MAX_CONCURRENT_READS, (manifest) =>
+    withKeys(location, manifest),
   );
   const snapshots = manifests.flatMap(snapshotsOf);
   const problems = catalog.problems.map(({ error }) => error.message);
   const unreachableMs = unreachableUntilMs(catalog, timeline.windows);
   if (unreachableMs !== null)
     problems.push(
-      `The stream continues until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
+      `The stream continues until ${formatRestorePoint(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
     );
   const restores = restoresOf(catalog);
   if (endsMidRestore(catalog)) problems.push(`The latest restore point ${MID_RESTORE_TEXT}.`);
   const ranges = joinRanges(catalog.summaries.flatMap((summary) => summary.ranges));
   return {
     ...timeline,
-    marks: timeline.marks.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
-    restores: restores.map((mark) => ({ ...mark, beforeMs: momentAtOrBefore(timeline, mark.atMs - 1) })),
+    marks: timeline.marks.map((mark) => ({
+      ...mark,
+      beforeMs: restorePointAtOrBefore(timeline, mark.atMs - 1),
+    })),
+    restores: restores.map((mark) => ({
+      ...mark,
+      beforeMs: restorePointAtOrBefore(timeline, mark.atMs - 1),
+    })),
     losses: sparedLosses(catalog),
     silences: silencesOf(catalog),
     snapshots,
@@ -75,7 +81,7 @@ export async function overviewOf(place: Place, catalog: Catalog): Promise<Overvi
   };
 }
 
-function silencesOf({ summaries }: Contents): (Window & Silence)[] {
+function silencesOf({ summaries }: ArchiveContents): (Window & Silence)[] {
   const { spans = [] } = summaries.length === 0 ? {} : joinSummaries(summaries);
   return spans.flatMap(({ fromMs, toMs, silent }) =>
     silent === undefined ? [] : { fromMs, toMs, ...silent },
@@ -86,7 +92,7 @@ function silencesOf({ summaries }: Contents): (Window & Silence)[] {
  * The starts and ends of restores. A restore sets its marker several times, and two followers may have seen it, so only the first start and
  * the first end count.
  */
-function restoresOf({ summaries }: Contents): RestoreMark[] {
+function restoresOf({ summaries }: ArchiveContents): RestoreMark[] {
   return summaries
     .flatMap(({ restores }) => restores ?? [])
     .sort((a, b) => a.atMs - b.atMs)
@@ -97,7 +103,7 @@ function restoresOf({ summaries }: Contents): RestoreMark[] {
  * Whether the archive ends during an incomplete restore, by its latest evidence. The snapshot of a shard without the marker is no evidence,
  * because the marker is in one shard only.
  */
-function endsMidRestore({ manifests, summaries }: Contents): boolean {
+function endsMidRestore({ manifests, summaries }: ArchiveContents): boolean {
   const flushes = summaries
     .flatMap(({ marks }) => marks)
     .flatMap(({ atMs, database }) => ((database ?? 0) === 0 ? { atMs, isEnd: true } : []));
@@ -109,10 +115,10 @@ function endsMidRestore({ manifests, summaries }: Contents): boolean {
 }
 
 /** Counts the keys of small files from early releases, which recorded no count, so that an empty backup shows. */
-async function withKeys(place: Place, manifest: Manifest): Promise<Manifest> {
+async function withKeys(location: BackupLocation, manifest: Manifest): Promise<Manifest> {
   const files = await inParallel(snapshotsOf(manifest), 1, async (file) => {
-    if (file.keys !== undefined || file.sizeBytes > MOST_COUNTED_BYTES) return file;
-    const counting = walkPart({ name: file.name, isChecked: true, read: () => readSnapshot(place, file) });
+    if (file.keys !== undefined || file.sizeBytes > MAX_COUNTED_BYTES) return file;
+    const counting = walkPart({ name: file.name, isChecked: true, read: () => readSnapshot(location, file) });
     // Ignore a file that cannot be counted. A verification reports what is wrong with it.
     const isFault = (error: unknown): boolean =>
       error instanceof BackupError || error instanceof RestoreError;
@@ -169,19 +175,22 @@ export function suddenlyEmpty(manifests: readonly Manifest[]): Manifest[] {
 /** The backups that appear to be from another deployment than the one before them. */
 export function sourceChanges({
   manifests,
-}: Pick<Contents, 'manifests'>): { atMs: number; master: string }[] {
+}: Pick<ArchiveContents, 'manifests'>): { atMs: number; master: string }[] {
   return manifests
     .filter((manifest, at) => at > 0 && systemOf(manifest) !== systemOf(manifests[at - 1]))
     .map(({ atMs, origin }) => ({ atMs, master: origin?.masters.join(', ') ?? 'an unknown server' }));
 }
 
 /** The time at which the stream ends, if that is after all restore points; otherwise null. */
-export function unreachableUntilMs({ summaries }: Contents, windows: readonly Window[]): number | null {
+export function unreachableUntilMs(
+  { summaries }: ArchiveContents,
+  windows: readonly Window[],
+): number | null {
   const lastMs = summaries.flatMap(({ spans }) => spans).reduce((last, { toMs }) => Math.max(last, toMs), 0);
   return lastMs > (windows.at(-1)?.toMs ?? 0) ? lastMs : null;
 }
 
 /** Formats a time in UTC, in a form that `--until` accepts. */
-export function formatMoment(timeMs: number): string {
+export function formatRestorePoint(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }

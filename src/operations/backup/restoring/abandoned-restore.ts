@@ -1,10 +1,10 @@
 /** Ends a target's incomplete restores without using their backups. */
 import type { Platform } from '../../../base/platform/platform.js';
-import { isWholeDataset, type TargetMark } from '../../../instance/migration/restore-marks.js';
+import { isEntireDataset, type RestoreMark } from '../../../instance/migration/restore-marks.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { findMasters } from '../taking/masters.js';
 import { slotSetOf } from '../slot-owners.js';
-import { closing } from './attempts.js';
+import { closing } from './restore-retries.js';
 import { RestoreError } from './errors.js';
 import { Masters, type Master, type RestoreTarget } from './masters.js';
 import { STAGING_PREFIX } from './missing-key-sender.js';
@@ -40,7 +40,7 @@ export async function abandonRestore(
             'the target has served clients since the restore was interrupted, so it may have their writes. Restore with --replace, or use --serve-incomplete.',
           );
       }
-      const isDiscarded = (mark: TargetMark): boolean =>
+      const isDiscarded = (mark: RestoreMark): boolean =>
         outcome === 'discard' &&
         !mark.keepsKeys &&
         !marks.some(({ id, isComplete }) => id === mark.id && isComplete);
@@ -64,17 +64,17 @@ export async function abandonRestore(
   );
 }
 
-async function deleteKeys(master: Master, mark: TargetMark): Promise<number> {
-  if (!isWholeDataset(mark)) return await unlinkAll(master, mark.pattern ?? '*', mark.slots);
+async function deleteKeys(master: Master, mark: RestoreMark): Promise<number> {
+  if (!isEntireDataset(mark)) return await unlinkAll(master, mark.pattern ?? '*', mark.slots);
   const { link } = master;
-  const hasMarker = textOf(await link.ask(['EXISTS', MARKER_KEY])) === '1';
+  const hasMarker = textOf(await link.request(['EXISTS', MARKER_KEY])) === '1';
   const count = (await countKeys(link)) - Number(hasMarker);
   await link.call('FLUSHALL', 'ASYNC');
   await link.call('FUNCTION', 'FLUSH');
   return count;
 }
 
-async function unlinkAll({ link }: Master, pattern: string, slots: TargetMark['slots']): Promise<number> {
+async function unlinkAll({ link }: Master, pattern: string, slots: RestoreMark['slots']): Promise<number> {
   let count = 0;
   const unlink = (keys: readonly string[]): void => {
     for (const key of keys) link.send(['UNLINK', key]);

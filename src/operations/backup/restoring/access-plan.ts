@@ -1,17 +1,17 @@
 /** Decides which users and settings of a backup a group gets. Pure. */
 import { fingerprintOf } from '../../../instance/administration/access-origins.js';
 import type { Hashing } from '../../../base/platform/platform.js';
-import { isHash } from '../format/access.js';
+import { isHash } from '../format/users-and-settings.js';
 import type { Access } from '../format/types.js';
 import type { GroupAccess } from '../taking/group-access.js';
-import type { Words } from '../taking/servers.js';
+import type { Args } from '../taking/servers.js';
 
 /** One difference between the backup and the target. Texts are bytes. */
 export interface AccessChange {
   readonly kind: 'user' | 'deletion' | 'setting';
   readonly name: string;
   /** The rules for ACL SETUSER, or the value. */
-  readonly words: Words;
+  readonly args: Args;
   /** Where the entry comes from. `target`: only the target has it. */
   readonly origin: 'command' | 'file' | 'target';
   readonly needsPassword?: boolean;
@@ -34,11 +34,11 @@ export function differences(
   const settings = new Map(target.settings.map((setting) => [setting.name, setting]));
   for (const { name, value, isFromFile } of backup.settings) {
     if (settings.get(name)?.value !== value)
-      changes.push({ kind: 'setting', name, words: [value], origin: isFromFile ? 'file' : 'command' });
+      changes.push({ kind: 'setting', name, args: [value], origin: isFromFile ? 'file' : 'command' });
     settings.delete(name);
   }
   for (const { name, value, startValue } of settings.values())
-    if (value !== startValue) changes.push({ kind: 'setting', name, words: [startValue], origin: 'target' });
+    if (value !== startValue) changes.push({ kind: 'setting', name, args: [startValue], origin: 'target' });
 
   const users = new Map(target.users.map(({ name, rules }) => [name, rules]));
   for (const { name, rules, isFromFile, lacksPasswords } of backup.users) {
@@ -49,7 +49,7 @@ export function differences(
     changes.push({
       kind: 'user',
       name,
-      words: [...(name === 'default' ? RESET_RIGHTS : ['reset']), ...hashes, ...rules],
+      args: [...(name === 'default' ? RESET_RIGHTS : ['reset']), ...hashes, ...rules],
       origin: isFromFile ? 'file' : 'command',
       needsPassword: lacksPasswords && hashes.length === 0,
     });
@@ -59,7 +59,7 @@ export function differences(
     changes.push({
       kind: 'deletion',
       name,
-      words: [],
+      args: [],
       origin: revoked.has(fingerprintOf(hash, name)) ? 'command' : 'target',
     });
   return changes;
@@ -69,7 +69,7 @@ export function differences(
  * The changes that need no explicit option, because they cannot undo a decision made at the target. Removing a line from `--config` is such
  * a decision too, and leaves no trace.
  */
-export function unasked(
+export function safeChanges(
   all: readonly AccessChange[],
   target: GroupAccess,
   replacesData: boolean,

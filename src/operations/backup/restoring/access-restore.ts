@@ -4,8 +4,8 @@ import type { Hashing } from '../../../base/platform/platform.js';
 import { BackupError } from '../errors.js';
 import type { Access } from '../format/types.js';
 import { readGroupAccess } from '../taking/group-access.js';
-import type { Servers, Words } from '../taking/servers.js';
-import { differences, unasked, type AccessChange, type AccessReport } from './access-plan.js';
+import type { Servers, Args } from '../taking/servers.js';
+import { differences, safeChanges, type AccessChange, type AccessReport } from './access-plan.js';
 import type { Dataset } from './dataset.js';
 import { unfit } from './errors.js';
 import { unavailable, type Master } from './masters.js';
@@ -57,7 +57,7 @@ export class AccessRestore {
   /** Makes the report, and changes nothing. */
   async check({ link, address }: Master): Promise<void> {
     const { servers, hash, backup, request } = this;
-    const isAsked = request.access === 'replace';
+    const isRequested = request.access === 'replace';
     const target = (await link.info(REVISION_SECTION)).has(REVISION_SECTION)
       ? await readGroupAccess(servers, hash, address).catch(unavailable)
       : 'the target is not a `vedette serve` group that accepts them';
@@ -69,12 +69,14 @@ export class AccessRestore {
       };
     } else {
       const all = differences(hash, backup, target);
-      const { made, left } = isAsked ? { made: all, left: [] } : unasked(all, target, request.replaces);
+      const { made, left } = isRequested
+        ? { made: all, left: [] }
+        : safeChanges(all, target, request.replaces);
       const refused = await refusals(link, made);
       const lost = new Set(refused.flatMap(({ changes }) => changes));
       this.report = { made: made.filter((change) => !lost.has(change)), left: [...left, ...refused] };
     }
-    if (isAsked && this.report.left.length > 0)
+    if (isRequested && this.report.left.length > 0)
       unfit(`${SUBJECT} cannot be replaced: ${this.report.left[0].reason}`);
   }
 
@@ -87,38 +89,38 @@ export class AccessRestore {
     this.hasSent = true;
     await commit(
       master.link,
-      this.report.made.filter((change) => !this.isOwnLogin(change)),
+      this.report.made.filter((change) => !this.isCurrentUser(change)),
     );
   }
 
   /** Updates the user of this restore. That comes last, because it may remove permissions that the restore needs. */
-  writeOwnLogin({ link }: Master): Promise<void> {
+  writeCurrentUser({ link }: Master): Promise<void> {
     return commit(
       link,
-      this.report.made.filter((change) => this.isOwnLogin(change)),
+      this.report.made.filter((change) => this.isCurrentUser(change)),
     );
   }
 
-  private isOwnLogin({ kind, name }: AccessChange): boolean {
+  private isCurrentUser({ kind, name }: AccessChange): boolean {
     return kind !== 'setting' && name === (this.servers.credentials.username ?? 'default');
   }
 }
 
 /** The commands for the changes. The settings share one, because the server validates some of them together. */
-function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]; words: Words }[] {
+function commandsOf(changes: readonly AccessChange[]): { changes: AccessChange[]; args: Args }[] {
   const settings = changes.filter(({ kind }) => kind === 'setting');
   const users = changes
     .filter(({ kind }) => kind !== 'setting')
     .map((change) => ({
       changes: [change],
-      words: ['ACL', change.kind === 'user' ? 'SETUSER' : 'DELUSER', change.name, ...change.words],
+      args: ['ACL', change.kind === 'user' ? 'SETUSER' : 'DELUSER', change.name, ...change.args],
     }));
   if (settings.length === 0) return users;
   return [
     ...users,
     {
       changes: settings,
-      words: ['CONFIG', 'SET', ...settings.flatMap(({ name, words }) => [name, ...words])],
+      args: ['CONFIG', 'SET', ...settings.flatMap(({ name, args }) => [name, ...args])],
     },
   ];
 }
@@ -132,13 +134,13 @@ async function refusals(link: TargetLink, changes: readonly AccessChange[]): Pro
     return error.message;
   };
   // Outside a transaction these commands only reveal whether the user may run them.
-  for (const reply of await link.askAll([['DISCARD'], ['EXEC']]))
+  for (const reply of await link.requestAll([['DISCARD'], ['EXEC']]))
     if (reply.type === 'error' && !reply.text.includes('without MULTI'))
       return [{ changes, reason: reasonOf(reply.text) }];
-  const begun = await link.ask(['MULTI']);
+  const begun = await link.request(['MULTI']);
   if (begun.type === 'error') return [{ changes, reason: reasonOf(begun.text) }];
   const commands = commandsOf(changes);
-  const replies = await link.askAll(commands.map(({ words }) => words));
+  const replies = await link.requestAll(commands.map(({ args }) => args));
   await link.call('DISCARD');
   return replies.flatMap((reply, at) =>
     reply.type === 'error' ? { changes: commands[at].changes, reason: reasonOf(reply.text) } : [],
@@ -149,7 +151,7 @@ async function refusals(link: TargetLink, changes: readonly AccessChange[]): Pro
 async function commit(link: TargetLink, changes: readonly AccessChange[]): Promise<void> {
   if (changes.length === 0) return;
   await link.call('MULTI');
-  const replies = await link.askAll([...commandsOf(changes).map(({ words }) => words), ['EXEC']]);
+  const replies = await link.requestAll([...commandsOf(changes).map(({ args }) => args), ['EXEC']]);
   for (const reply of [...replies, ...itemsOf(replies.at(-1))])
     if (reply.type === 'error') throw link.refusal(reply.text, SUBJECT);
 }

@@ -5,30 +5,30 @@ import { keySlot } from '../../../base/resp/key-slot.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
 import { hasCode } from '../errors.js';
 import { counted } from '../../../base/text/format.js';
-import { decodeAccess, findAccess } from '../format/access.js';
+import { decodeAccess, findAccess } from '../format/users-and-settings.js';
 import { readRestorable, type Catalog } from '../format/catalog.js';
 import { expectKey } from '../format/encryption.js';
 import { Holds } from '../format/holds.js';
 import { lossesOf, stagesOf } from '../format/lineage.js';
 import { writeNote } from '../format/notes.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
-import { ARCHIVE_NAME, idIn, snapshotName } from '../format/names.js';
+import { ARCHIVE_NAME, idIn, snapshotName } from '../format/object-names.js';
 import { planRestore, readSteps, type PlanPart, type RestorePlan } from '../format/restore-plan.js';
 import { readSnapshot } from '../format/snapshots.js';
-import { momentAtOrBefore, timelineOf } from '../format/timeline.js';
+import { restorePointAtOrBefore, timelineOf } from '../format/timeline.js';
 import {
   emptyText,
-  formatMoment,
+  formatRestorePoint,
   keysOf,
   suddenlyEmpty,
   unownedSlotsText,
   unreachableUntilMs,
 } from '../listing/overview.js';
 import { formatSlots } from '../listing/datasets.js';
-import { isSameDeployment } from '../ownership.js';
-import type { Place } from '../place.js';
+import { isSameDeployment } from '../location-ownership.js';
+import type { BackupLocation } from '../backup-location.js';
 import { slotSetOf, storedRanges } from '../slot-owners.js';
-import type { Dataset, Part, Source } from './dataset.js';
+import type { Dataset, DatasetPart, Source } from './dataset.js';
 import { RestoreError } from './errors.js';
 import type { ReplayedServer } from './replayed-server.js';
 
@@ -42,26 +42,31 @@ type Warn = (text: string) => void;
  * Creates the source. Its methods throw BackupError and RestoreError.
  * @param isHolding retention keeps the snapshots of the restore point until the source is closed
  */
-export function archiveSource(platform: Platform, place: Place, warn: Warn, isHolding = false): Source {
+export function archiveSource(
+  platform: Platform,
+  location: BackupLocation,
+  warn: Warn,
+  isHolding = false,
+): Source {
   let mayExpire = false;
-  const holds = new Holds(platform, place, (reason) => {
+  const holds = new Holds(platform, location, (reason) => {
     if (mayExpire) warn(`The backup cannot be protected from --keep during this restore: ${reason}`);
   });
   return {
-    name: place.description,
+    name: location.description,
     close: () => holds.release(),
     async open(untilMs, slots) {
-      const catalog = await catalogUntil(platform, place, untilMs);
-      const plan = await planRestore(place, catalog, untilMs ?? Infinity);
-      checkMoment(catalog, plan, untilMs, warn);
+      const catalog = await catalogUntil(platform, location, untilMs);
+      const plan = await planRestore(location, catalog, untilMs ?? Infinity);
+      checkRestorePoint(catalog, plan, untilMs, warn);
       const needed = plan.parts.filter((part) => slots === undefined || isNeededFor(part, slots));
       for (const { snapshot, steps } of needed) {
-        expectKey(place, snapshotName(snapshot.id, snapshot.name), snapshot);
-        for (const { range } of steps) expectKey(place, range.segment, range);
+        expectKey(location, snapshotName(snapshot.id, snapshot.name), snapshot);
+        for (const { range } of steps) expectKey(location, range.segment, range);
       }
       // The last backup never expires.
       mayExpire = catalog.manifests.some(({ atMs }) => atMs > plan.atMs);
-      if (isHolding) await holds.take(needed.map(({ snapshot }) => snapshot.id));
+      if (isHolding) await holds.acquire(needed.map(({ snapshot }) => snapshot.id));
       for (const { error } of catalog.problems) warn(`${error.message} This restore point does not need it.`);
       if (plan.parts.some(({ lostBytes }) => lostBytes > 0))
         warn('A failover lost the last writes before this restore point. They are not restored.');
@@ -70,11 +75,11 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       );
       if (empty !== undefined)
         warn(
-          `The backup of ${formatMoment(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
+          `The backup of ${formatRestorePoint(empty.atMs)} is ${emptyText(empty)}, and the one before it is not.`,
         );
       const unowned = unownedSlotsText(plan.parts.map((part) => part.slots ?? part.snapshot.slots));
       if (unowned !== null && plan.silent === undefined) warn(`This restore point ${unowned}.`);
-      const parts = needed.map((part) => partOf(platform, place, part, plan.atMs, warn));
+      const parts = needed.map((part) => partOf(platform, location, part, plan.atMs, warn));
       // Only the files of a complete cluster backup have slots. A stream may delete the marker of other files.
       const isMidRestore = plan.parts.some(
         ({ snapshot }) => snapshot.slots !== null && snapshot.isMidRestore,
@@ -83,14 +88,14 @@ export function archiveSource(platform: Platform, place: Place, warn: Warn, isHo
       const readAccess =
         access === undefined
           ? undefined
-          : async () => decodeAccess(place, await findAccess(place, catalog, access));
+          : async () => decodeAccess(location, await findAccess(location, catalog, access));
       const stages = stagesOf(catalog);
       const losses = lossesOf(catalog, stages);
       const isLast =
         untilMs === null || [...losses, ...stages.slice(-1)].some(({ lastMs }) => lastMs === plan.atMs);
       const settle: Dataset['settle'] = async ({ lastMs }, target) => {
         if (!stages.slice(-1).some(({ last }) => isSameDeployment(target, last))) return;
-        await writeNote(place, 'restored', lastMs).catch((error: unknown) => {
+        await writeNote(location, 'restored', lastMs).catch((error: unknown) => {
           if (!hasCode(error, 'PLACE')) throw error;
           warn(`The location still lists these slots as lost: ${error.message}`);
         });
@@ -125,7 +130,7 @@ function lastWithKeysBefore(catalog: Catalog, atMs: number): number | undefined 
     ...catalog.manifests.flatMap((manifest) =>
       manifest.isWhole && (keysOf(manifest) ?? 0) > 0 ? manifest.atMs : [],
     ),
-    ...timeline.marks.flatMap((mark) => momentAtOrBefore(timeline, mark.atMs - 1) ?? []),
+    ...timeline.marks.flatMap((mark) => restorePointAtOrBefore(timeline, mark.atMs - 1) ?? []),
   ]
     .filter((timeMs) => timeMs < atMs)
     .sort((a, b) => a - b)
@@ -145,18 +150,18 @@ function silenceOf(
   if (silent.sinceMs === null || !missing.isSubsetOf(restored))
     return { text: `${subject}, and it lacks their keys.`, isAcceptable: false };
   return {
-    text: `${subject}, so their keys are those of ${formatMoment(silent.sinceMs)}.`,
+    text: `${subject}, so their keys are those of ${formatRestorePoint(silent.sinceMs)}.`,
     isAcceptable: isLast,
   };
 }
 
 async function catalogUntil(
   { clock, timers }: Platform,
-  place: Place,
+  location: BackupLocation,
   untilMs: number | null,
 ): Promise<Catalog> {
   for (;;) {
-    const catalog = await readRestorable(place);
+    const catalog = await readRestorable(location);
     const ageMs = clock.nowMs() - (untilMs ?? 0);
     if (untilMs === null || ageMs < 0 || ageMs > FOLLOWER_WAIT_MS || catalog.summaries.length === 0)
       return catalog;
@@ -166,11 +171,19 @@ async function catalogUntil(
 }
 
 /** Refuses a plan for an earlier time than the requested one, unless it selects a backup without a stream. */
-function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: number | null, warn: Warn): void {
+function checkRestorePoint(
+  catalog: Catalog,
+  { atMs, gap }: RestorePlan,
+  untilMs: number | null,
+  warn: Warn,
+): void {
   if (atMs === untilMs) return;
   const refuse = (reason: string, afterMs?: number): never => {
-    const after = afterMs === undefined ? '' : `, or ${formatMoment(afterMs)} after the gap`;
-    throw new RestoreError('SOURCE', `${reason} With --until you can choose ${formatMoment(atMs)}${after}.`);
+    const after = afterMs === undefined ? '' : `, or ${formatRestorePoint(afterMs)} after the gap`;
+    throw new RestoreError(
+      'SOURCE',
+      `${reason} With --until you can choose ${formatRestorePoint(atMs)}${after}.`,
+    );
   };
   for (const { name, error } of catalog.problems) {
     const writtenAtMs = idIn(name)?.atMs ?? atMs;
@@ -181,12 +194,12 @@ function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: numb
   const unreachableMs = unreachableUntilMs(catalog, windows);
   if (gap === null && unreachableMs !== null)
     refuse(
-      `the stream continues until ${formatMoment(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
+      `the stream continues until ${formatRestorePoint(unreachableMs)}, but a snapshot or a part of the stream before it is missing.`,
     );
   if (untilMs === null) return;
-  const wanted = formatMoment(untilMs);
+  const wanted = formatRestorePoint(untilMs);
   if (windows.some(({ fromMs, toMs }) => fromMs === atMs && toMs === atMs))
-    return warn(`The last backup before ${wanted} is that of ${formatMoment(atMs)}.`);
+    return warn(`The last backup before ${wanted} is that of ${formatRestorePoint(atMs)}.`);
   refuse(
     `${wanted} is ${gap === null ? 'after the latest restore point' : 'in a gap'} of the backups.`,
     gap?.toMs,
@@ -194,7 +207,13 @@ function checkMoment(catalog: Catalog, { atMs, gap }: RestorePlan, untilMs: numb
 }
 
 /** A part with a stream is replayed at its first reading, and stays in memory. */
-function partOf(platform: Platform, place: Place, part: PlanPart, timeMs: number, warn: Warn): Part {
+function partOf(
+  platform: Platform,
+  location: BackupLocation,
+  part: PlanPart,
+  timeMs: number,
+  warn: Warn,
+): DatasetPart {
   const { snapshot, steps } = part;
   let replayed: Promise<ReplayedServer> | null = null;
   return {
@@ -202,8 +221,8 @@ function partOf(platform: Platform, place: Place, part: PlanPart, timeMs: number
     slots: part.slots === null ? null : slotSetOf(part.slots),
     isChecked: true,
     async *read() {
-      if (steps.length === 0) yield* readSnapshot(place, snapshot);
-      else yield* (await (replayed ??= replay(platform, place, part, timeMs, warn))).snapshot();
+      if (steps.length === 0) yield* readSnapshot(location, snapshot);
+      else yield* (await (replayed ??= replay(platform, location, part, timeMs, warn))).snapshot();
     },
   };
 }
@@ -211,7 +230,7 @@ function partOf(platform: Platform, place: Place, part: PlanPart, timeMs: number
 /** Loads the snapshot of a part and applies its stream. @throws BackupError, RestoreError */
 export async function replay(
   { random }: Platform,
-  place: Place,
+  location: BackupLocation,
   { snapshot, steps }: PlanPart,
   timeMs: number,
   warn: Warn,
@@ -220,8 +239,8 @@ export async function replay(
   const { ReplayedServer } = await import('./replayed-server.js');
   const name = snapshotName(snapshot.id, snapshot.name);
   const server = new ReplayedServer(name, timeMs, random);
-  await server.load(() => readSnapshot(place, snapshot));
-  await server.apply(readSteps(place, steps));
+  await server.load(() => readSnapshot(location, snapshot));
+  await server.apply(readSteps(location, steps));
   if (server.errorCount > 0)
     warn(
       `${counted(server.errorCount, 'command')} of the stream after ${name} failed, the first with ${server.firstError}`,

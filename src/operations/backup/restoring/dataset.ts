@@ -16,7 +16,7 @@ import type { Access } from '../format/types.js';
 import { RestoreError } from './errors.js';
 
 /** One snapshot of a dataset. */
-export interface Part {
+export interface DatasetPart {
   /** The snapshot's name in errors. */
   readonly name: string;
   /** 1 for each slot whose keys are used; null if all keys are. */
@@ -33,7 +33,7 @@ export interface Dataset {
   /** The point in time of the data; null if it is not known. */
   readonly timeMs: number | null;
   /** Two parts may share a slot that was moving. If both have a key, the earlier part counts. */
-  readonly parts: readonly Part[];
+  readonly parts: readonly DatasetPart[];
   /** True if it is known before a walk that the data were backed up during an incomplete restore. */
   readonly isMidRestore?: boolean;
   /** The dataset and the branch of the data, if they are from a group. */
@@ -131,7 +131,7 @@ export async function walk(
 
 /** Walks one snapshot, also over its expired keys. @throws RestoreError */
 export function walkPart(
-  part: Omit<Part, 'slots'>,
+  part: Omit<DatasetPart, 'slots'>,
   onEntry: Visitor['onEntry'] = () => undefined,
   pattern: string | null = null,
 ): Promise<Contents> {
@@ -148,7 +148,7 @@ class SharedSlots {
   private readonly partCounts = new Uint16Array(SLOT_COUNT);
   private readonly seen = new BytesSet();
 
-  constructor(parts: readonly Part[]) {
+  constructor(parts: readonly DatasetPart[]) {
     for (const { slots } of parts) for (const slot of slots ?? []) this.partCounts[slot]++;
   }
 

@@ -89,7 +89,7 @@ async function publish(
       );
     }
     if (write === null) return disk.unlinkSync(temporary);
-    await platform.storage.giveToOwnerOf(dirname(path), temporary);
+    await platform.storage.chownToOwnerOf(dirname(path), temporary);
     disk.publishFileSync(temporary, path);
   } catch (error) {
     if (disk.statusSync(temporary) !== null) disk.unlinkSync(temporary);

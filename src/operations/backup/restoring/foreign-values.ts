@@ -3,7 +3,7 @@
  * commands for keys of any type work on it: DEL, RENAME, EXPIRE and the like.
  */
 import { ValueTypeCode } from '../../../data/rdb/format.js';
-import { rewritten } from '../rewriting.js';
+import { rewritten } from '../snapshot-rewriting.js';
 import { isForeign } from '../../../engine/persistence/rdb/conversion.js';
 
 const INDEX_DIGITS = 10;

@@ -3,10 +3,10 @@ import { Crc64 } from '../../../data/rdb/crc64.js';
 import { FOOTER_BYTES, ValueTypeCode } from '../../../data/rdb/format.js';
 import { RdbInput } from '../../../data/rdb/input.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
-import { copyBytes } from '../../../base/resp/byte-ranges.js';
+import { copyBytes } from '../../../base/resp/buffer-operations.js';
 import { CommandWriter } from '../../../base/resp/command-writer.js';
 import { slotOfRange } from '../../../base/resp/key-slot.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import { versionOf, type Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import type { Visitor } from './dataset.js';
 import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js';
@@ -15,11 +15,11 @@ import type { TargetLink } from './target-link.js';
 import type { Masters } from './masters.js';
 
 /** A string up to this length shares an MSET with others. */
-const LONGEST_PLAIN_BYTES = 4096;
+const MAX_PLAIN_BYTES = 4096;
 const PAIRS_PER_COMMAND = 100;
 
 /** The limit for a string that is sent with RESTORE, because a server blocks while it decodes a payload. */
-const LONGEST_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
+const MAX_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
 
 /**
  * Whether a string is sent with SET or MSET, which spare both sides the checksum. Strings of medium length stay compressed in a RESTORE
@@ -28,8 +28,8 @@ const LONGEST_STRING_PAYLOAD_BYTES = 16 * 1024 * 1024;
 export function isSentPlain({ type, stringBytes }: RawEntry): boolean {
   return (
     type === ValueTypeCode.String &&
-    (stringBytes <= LONGEST_PLAIN_BYTES ||
-      (stringBytes > LONGEST_STRING_PAYLOAD_BYTES && stringBytes <= LONGEST_STRING_BYTES))
+    (stringBytes <= MAX_PLAIN_BYTES ||
+      (stringBytes > MAX_STRING_PAYLOAD_BYTES && stringBytes <= MAX_STRING_BYTES))
   );
 }
 
@@ -39,11 +39,11 @@ export function sentBytesOf(entry: RawEntry): number {
 }
 
 /** Whether a string must be sent by {@link withinLimit}, because APPEND stops at the same limit as an argument. */
-export function isLongString(entry: RawEntry, maxWordBytes: number): boolean {
+export function isLongString(entry: RawEntry, maxArgumentBytes: number): boolean {
   return (
     entry.type === ValueTypeCode.String &&
-    entry.stringBytes <= LONGEST_STRING_BYTES &&
-    sentBytesOf(entry) > maxWordBytes
+    entry.stringBytes <= MAX_STRING_BYTES &&
+    sentBytesOf(entry) > maxArgumentBytes
   );
 }
 
@@ -116,7 +116,7 @@ export class KeyEncoder {
     outputs: readonly CommandOutput[],
     slotMap: Pick<Masters, 'isCluster' | 'indexBySlot'>,
     protected readonly conversion: Conversion,
-    protected readonly maxWordBytes = Infinity,
+    protected readonly maxArgumentBytes = Infinity,
   ) {
     this.pipelines = outputs.map((output) => new Pipeline(output));
     this.isCluster = slotMap.isCluster;
@@ -133,15 +133,14 @@ export class KeyEncoder {
 
   protected send(pipeline: Pipeline, slot: number, entry: RawEntry): void {
     const { key, expiresAtMs } = entry;
-    if (isLongString(entry, this.maxWordBytes)) this.sendLongString(pipeline, entry);
+    if (isLongString(entry, this.maxArgumentBytes)) this.sendLongString(pipeline, entry);
     else if (isSentPlain(entry)) {
       const value = this.stringOf(entry);
       const expires = expiresAtMs !== -1;
-      if (!expires && value.length <= LONGEST_PLAIN_BYTES) return pipeline.addPair(slot, key, value);
+      if (!expires && value.length <= MAX_PLAIN_BYTES) return pipeline.addPair(slot, key, value);
       const output = pipeline.begin(expires ? 5 : 3, 'SET', key).bytes(value.bytes, value.start, value.end);
       if (expires) output.text('PXAT').integer(expiresAtMs);
-    } else if (this.conversion.isAcceptedAsItIs(entry))
-      restore(pipeline, entry, payloadOf(entry, this.value));
+    } else if (this.conversion.isAcceptedAsIs(entry)) restore(pipeline, entry, payloadOf(entry, this.value));
     else this.sendConverted(pipeline, entry);
   }
 
@@ -168,7 +167,7 @@ export class KeyEncoder {
       withinLimit(
         ['SET', keyText, bytes.latin1Slice(start, end), ...options, ...expiry],
         keyText,
-        this.maxWordBytes,
+        this.maxArgumentBytes,
       ),
     );
   }
@@ -178,8 +177,8 @@ export class KeyEncoder {
       onPayload: (payload) => restore(pipeline, entry, this.value.set(payload, 0, payload.length)),
       onCommands: (commands) => {
         pipeline.begin(2, 'UNLINK', entry.key);
-        for (const words of commands)
-          pipeline.link.send(withinLimit(words, entry.keyText, this.maxWordBytes));
+        for (const args of commands)
+          pipeline.link.send(withinLimit(args, entry.keyText, this.maxArgumentBytes));
         if (entry.expiresAtMs !== -1) pipeline.begin(3, 'PEXPIREAT', entry.key).integer(entry.expiresAtMs);
       },
     });
@@ -191,13 +190,13 @@ export class KeySender extends KeyEncoder implements Visitor {
     private readonly masters: Masters,
     conversion: Conversion,
     private readonly onProgress: () => void,
-    maxWordBytes?: number,
+    maxArgumentBytes?: number,
   ) {
     super(
       masters.all.map(({ link }) => link),
       masters,
       conversion,
-      maxWordBytes,
+      maxArgumentBytes,
     );
   }
 

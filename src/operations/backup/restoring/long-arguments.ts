@@ -1,5 +1,5 @@
 /** Sends a command with an argument above `proto-max-bulk-len` as a script, which gets the argument in pieces and joins them. Pure. */
-import type { Words } from '../taking/servers.js';
+import type { Args } from '../taking/servers.js';
 
 /** The script gets each argument of the command as its number of pieces, followed by the pieces. */
 const JOINING_SCRIPT =
@@ -9,12 +9,12 @@ const JOINING_SCRIPT =
   'end return redis.call(unpack(words))';
 
 /** @param key the key that the command writes */
-export function withinLimit(words: Words, key: string, maxWordBytes: number): Words {
-  if (words.every(({ length }) => length <= maxWordBytes)) return words;
-  const pieces = words.flatMap((word) => {
-    const count = Math.ceil(word.length / maxWordBytes);
+export function withinLimit(args: Args, key: string, maxArgumentBytes: number): Args {
+  if (args.every(({ length }) => length <= maxArgumentBytes)) return args;
+  const pieces = args.flatMap((arg) => {
+    const count = Math.ceil(arg.length / maxArgumentBytes);
     const own = Array.from({ length: count }, (_, at) =>
-      word.slice(at * maxWordBytes, (at + 1) * maxWordBytes),
+      arg.slice(at * maxArgumentBytes, (at + 1) * maxArgumentBytes),
     );
     return [String(count), ...own];
   });

@@ -2,7 +2,7 @@
 import type { SlotSet } from '../../../cluster/view/slots.js';
 import { overlap, type Loss } from '../format/lineage.js';
 import { describeLost, lossWarning, optionsFor } from '../listing/datasets.js';
-import { formatMoment } from '../listing/overview.js';
+import { formatRestorePoint } from '../listing/overview.js';
 import { slotSetOf, storedRanges } from '../slot-owners.js';
 import type { Contents, Dataset } from './dataset.js';
 import { RestoreError } from './errors.js';
@@ -23,7 +23,7 @@ export function checkLosses(
   if (keys === 0 && last !== undefined)
     throw new RestoreError(
       'SOURCE',
-      `the restore point ${formatMoment(timeMs)} has no keys to restore, but the location has the backup of ` +
+      `the restore point ${formatRestorePoint(timeMs)} has no keys to restore, but the location has the backup of ` +
         `${describeLost(last)}, whose history has ended. To try that, use ${optionsFor(last)}.`,
     );
   const isEmpty = keys + expiredKeys + functions.size === 0;
@@ -31,8 +31,8 @@ export function checkLosses(
   else if (isEmpty && untilMs === null && slots === undefined && dataset.earlierMs !== undefined)
     throw new RestoreError(
       'SOURCE',
-      `the latest restore point has no keys. To restore earlier ones, use --until ${formatMoment(dataset.earlierMs)}. ` +
-        `To restore it anyway, use --until ${formatMoment(timeMs)}.`,
+      `the latest restore point has no keys. To restore earlier ones, use --until ${formatRestorePoint(dataset.earlierMs)}. ` +
+        `To restore it anyway, use --until ${formatRestorePoint(timeMs)}.`,
     );
   // A stock source shows no common history after each restart, so only the last of those possible losses is named.
   const open = earlier.filter((loss) => !loss.isSettled && (loss.relation !== 'unknown' || loss === last));
@@ -52,8 +52,8 @@ export function lossToRepair(latest: Dataset, wanted: SlotSet): Loss | undefined
   if (loss?.relation !== 'unknown') return loss;
   throw new RestoreError(
     'SOURCE',
-    `nothing shows whether these slots have kept their keys after ${formatMoment(loss.lastMs)}. Choose --until ` +
-      `${formatMoment(loss.lastMs)} if they were lost then, or --until ${formatMoment(latest.timeMs ?? 0)} for the latest restore point.`,
+    `nothing shows whether these slots have kept their keys after ${formatRestorePoint(loss.lastMs)}. Choose --until ` +
+      `${formatRestorePoint(loss.lastMs)} if they were lost then, or --until ${formatRestorePoint(latest.timeMs ?? 0)} for the latest restore point.`,
   );
 }
 

@@ -4,7 +4,7 @@ import type { InfoFields } from '../../../client/info.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot, SLOT_COUNT } from '../../../base/resp/key-slot.js';
-import { parseMarks, RESTORE_COMMAND, type TargetMark } from '../../../instance/migration/restore-marks.js';
+import { parseMarks, RESTORE_COMMAND, type RestoreMark } from '../../../instance/migration/restore-marks.js';
 import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { identityInInfo } from '../../../replication/dataset/info-fields.js';
 import type { SlotSet } from '../../../cluster/view/slots.js';
@@ -28,7 +28,7 @@ export interface Master {
   /** INFO at the time of the connection. */
   readonly info: InfoFields;
   /** The master's incomplete restores. The link may use their keys. */
-  marks: readonly TargetMark[];
+  marks: readonly RestoreMark[];
 }
 
 export class Masters {

@@ -37,9 +37,9 @@ export class MissingKeySender extends KeySender {
     conversion: Conversion,
     private readonly skipped: BytesSet,
     onProgress: () => void,
-    maxWordBytes: number,
+    maxArgumentBytes: number,
   ) {
-    super(masters, conversion, onProgress, maxWordBytes);
+    super(masters, conversion, onProgress, maxArgumentBytes);
     for (const { link } of masters.all) {
       const renames = new Set<number>();
       this.renames.set(link, renames);
@@ -51,14 +51,14 @@ export class MissingKeySender extends KeySender {
     const { key, expiresAtMs } = entry;
     if (this.skipped.size > 0 && this.skipped.has(entry.keyText)) {
       this.keptKeys++;
-    } else if (isLongString(entry, this.maxWordBytes)) {
+    } else if (isLongString(entry, this.maxArgumentBytes)) {
       this.sendLongString(pipeline, entry, 'NX');
     } else if (isSentPlain(entry)) {
       const { bytes, start, end } = this.stringOf(entry);
       const output = pipeline.begin(expiresAtMs === -1 ? 4 : 6, 'SET', key);
       output.bytes(bytes, start, end).text('NX');
       if (expiresAtMs !== -1) output.text('PXAT').integer(expiresAtMs);
-    } else if (this.conversion.isAcceptedAsItIs(entry)) {
+    } else if (this.conversion.isAcceptedAsIs(entry)) {
       restoreIfMissing(pipeline, entry, payloadOf(entry, this.value));
     } else {
       this.sendStaged(pipeline, entry, this.stagingKeyOf(slot));
@@ -69,7 +69,7 @@ export class MissingKeySender extends KeySender {
     const { link } = pipeline;
     const onCommands = (commands: Iterable<readonly string[]>): void => {
       link.send(['UNLINK', staging]);
-      for (const words of commands) link.send(withinLimit(words, staging, this.maxWordBytes));
+      for (const args of commands) link.send(withinLimit(args, staging, this.maxArgumentBytes));
       if (entry.expiresAtMs !== -1) link.send(['PEXPIREAT', staging, String(entry.expiresAtMs)]);
       this.renames.get(link)?.add(link.commandCount);
       link.send(['RENAMENX', staging, entry.keyText]);

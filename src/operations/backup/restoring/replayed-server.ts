@@ -97,7 +97,7 @@ export class ReplayedServer {
     }
     this.snapshotVersion = Number(parseMagic(magic));
     const { functions, streamDatabase } = loader.facts;
-    const problem = this.persistence.snapshots.takeFunctions(functions);
+    const problem = this.persistence.snapshots.installFunctions(functions);
     if (problem !== null) throw new RestoreError('SOURCE', `${this.name}: ${problem}`);
     this.replay.within(() => this.replay.execute(requestOf(['SELECT', String(streamDatabase)])));
     this.errorCount = 0;
@@ -125,10 +125,10 @@ export class ReplayedServer {
 
   /** The data as a snapshot, in the dialect of the loaded one. */
   snapshot(): Iterable<Buffer> | AsyncIterable<Buffer> {
-    return this.foreign?.putInto(this.ownSnapshot()) ?? this.ownSnapshot();
+    return this.foreign?.putInto(this.nativeSnapshot()) ?? this.nativeSnapshot();
   }
 
-  private *ownSnapshot(): Iterable<Buffer> {
+  private *nativeSnapshot(): Iterable<Buffer> {
     const { keyspace, functions } = this.server;
     const version = this.chooseVersion();
     const frame = new SnapshotFrame({

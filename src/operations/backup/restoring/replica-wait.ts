@@ -9,8 +9,8 @@ import { textOf } from './target-link.js';
 
 const ROUND_MS = 1000;
 /** The wait continues while a replica makes progress. A replica in a full resynchronization shows none until it has loaded the data. */
-const PATIENCE_MS = 30_000;
-const COPY_PATIENCE_MS = 10 * 60_000;
+const PROGRESS_TIMEOUT_MS = 30_000;
+const FULL_SYNC_TIMEOUT_MS = 10 * 60_000;
 
 /** As many replicas must confirm as the master had before the restore. @throws RestoreError */
 export async function waitForReplicas(
@@ -22,7 +22,7 @@ export async function waitForReplicas(
   const reached = new Map<string, number>();
   let progressAtMs = clock.monotonicMs();
   while (wanted.size > 0) {
-    const reply = await link.ask(['WAIT', String(wanted.size), String(ROUND_MS)]);
+    const reply = await link.request(['WAIT', String(wanted.size), String(ROUND_MS)]);
     // A user who may not use WAIT sees the offsets of the replicas in INFO.
     if (reply.type === 'error') await delay(timers, ROUND_MS);
     else if (Number(textOf(reply)) >= wanted.size) return;
@@ -30,18 +30,19 @@ export async function waitForReplicas(
     const now = await link.info('replication');
     goal ??= Number(now.get('master_repl_offset'));
     const confirmed = new Set<string>();
-    let isCopying = false;
+    let isInFullSync = false;
     for (const [address, fields] of listedReplicas(now)) {
       const offset: number =
         fields.get('state') === 'online' ? Math.min(goal, Number(fields.get('offset'))) : 0;
       if (offset === goal) confirmed.add(address);
-      isCopying ||= offset === 0;
+      isInFullSync ||= offset === 0;
       if (offset <= (reached.get(address) ?? 0)) continue;
       reached.set(address, offset);
       progressAtMs = clock.monotonicMs();
     }
     if (confirmed.size >= wanted.size) return;
-    if (clock.monotonicMs() - progressAtMs < (isCopying ? COPY_PATIENCE_MS : PATIENCE_MS)) continue;
+    if (clock.monotonicMs() - progressAtMs < (isInFullSync ? FULL_SYNC_TIMEOUT_MS : PROGRESS_TIMEOUT_MS))
+      continue;
     const silent = [...wanted.keys()].filter((address) => !confirmed.has(address));
     throw new RestoreError(
       'UNCONFIRMED',

@@ -15,7 +15,7 @@ import { BackupError, hasCode } from '../errors.js';
 import { findMasters } from '../taking/masters.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { AccessRestore, wantedAccess } from './access-restore.js';
-import { Attempts, closing } from './attempts.js';
+import { RestoreRetries, closing } from './restore-retries.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { RestoreError } from './errors.js';
 import { KeySender } from './key-sender.js';
@@ -36,10 +36,16 @@ import {
   sizeLimitsOf,
   refuseEvictions,
   scanKeys,
-  Needs,
+  TargetRequirements,
 } from './target-checks.js';
 import { marksOf, TargetGuard } from './target-guard.js';
-import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
+import {
+  checkCommands,
+  checkDatasetKeys,
+  checkKeys,
+  hasKeyPatterns,
+  SOME_KEY,
+} from './target-permissions.js';
 
 const MARKER_WAIT_MS = 1000;
 
@@ -97,25 +103,25 @@ export class ServerRestore {
     const dataset = await this.openDataset(marker);
     const access = await wantedAccess(dataset, request, observer);
     this.access = access && new AccessRestore(finder.servers, this.platform.hash, access, request);
-    const ownText = this.markerOf(dataset) + this.patternSuffix;
+    const markerText = this.markerOf(dataset) + this.patternSuffix;
     // Earlier releases wrote no suffix.
-    const isRepeated = marker === ownText || marker === this.markerOf(dataset);
+    const isRepeated = marker === markerText || marker === this.markerOf(dataset);
     const stays = marker !== '' && !isRepeated && !marker.endsWith(this.patternSuffix);
     const needsEmptyTarget = !isRepeated && !request.replaces;
     if (needsEmptyTarget) refuseData(first, request.pattern);
     const isCluster = finder.description.kind === 'cluster';
-    const checked = new Needs(
+    const checked = new TargetRequirements(
       versions,
       isCluster,
       this.selection.nowMs,
       undefined,
       limits.payloadBytes,
-      limits.wordBytes,
+      limits.argumentBytes,
     );
     const add = checked.add.bind(checked);
     await checkDataset(request, observer, dataset, this.selection, add, checked.contents);
     // The check may take long. Meanwhile masters change, idle connections time out, and clients write.
-    const attempts = new Attempts(this.platform, finder, this.target, observer);
+    const attempts = new RestoreRetries(this.platform, finder, this.target, observer);
     return await closing(await attempts.open(), async (masters) => {
       if (first.libraries + checked.contents.functions.size > 0)
         checked.addCommand('FUNCTION', 'RESTORE', '');
@@ -125,11 +131,11 @@ export class ServerRestore {
       const present = await this.presentData(masters);
       if (needsEmptyTarget) refuseData(present, request.pattern);
       await this.access?.check(masters.all[0]);
-      const text = stays ? marker : ownText;
+      const text = stays ? marker : markerText;
       const guard = (this.guard = new TargetGuard(this.platform, {
         id: this.platform.random.hex(16),
         source: bytesFromText(request.source.name),
-        content: ownText,
+        content: markerText,
         branch: request.pattern === null ? this.platform.random.hex(40) : undefined,
         pattern: request.pattern,
         slots: null,
@@ -148,7 +154,7 @@ export class ServerRestore {
             if (isWithheld(opened)) await startBranch(opened, guard.branch, dataset);
             await guard.end(opened);
             await opened.expectNoFailover();
-            if (!stays) await this.access?.writeOwnLogin(opened.all[0]);
+            if (!stays) await this.access?.writeCurrentUser(opened.all[0]);
           },
           async (error) => {
             if (this.hasWritten && !guard.isComplete && isFault(error))
@@ -192,8 +198,8 @@ export class ServerRestore {
   private async openDataset(marker: string): Promise<Dataset> {
     const { source, untilMs } = this.request;
     const timeMs = Number.parseInt(marker, 10);
-    const isOwn = !Number.isNaN(timeMs) && marker.startsWith(this.markerOf({ timeMs, identity: '' }));
-    if (untilMs !== null || !isOwn) return await source.open(untilMs);
+    const isSameRestore = !Number.isNaN(timeMs) && marker.startsWith(this.markerOf({ timeMs, identity: '' }));
+    if (untilMs !== null || !isSameRestore) return await source.open(untilMs);
     return await source.open(timeMs).catch((error: unknown) => {
       if (!hasCode(error, 'NO_MOMENT')) throw error;
       this.observer.onWarning(
@@ -203,7 +209,7 @@ export class ServerRestore {
     });
   }
 
-  private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
+  private async checkRights(masters: Masters, dataset: Dataset, needs: TargetRequirements): Promise<void> {
     const { pattern, replaces } = this.request;
     if (replaces) needs.addCommand(...(pattern === null ? ['FLUSHALL', '?'] : ['UNLINK', SOME_KEY]));
     const always = [
@@ -235,10 +241,10 @@ export class ServerRestore {
    * Refuses masters that have served clients and have keys. The keys may be the clients', even if an interrupted restore has left its
    * marker.
    */
-  private async expectEmpty(served: readonly Master[]): Promise<void> {
+  private async expectEmpty(servingMasters: readonly Master[]): Promise<void> {
     const { pattern } = this.request;
     let keys = 0;
-    for (const { link } of served) {
+    for (const { link } of servingMasters) {
       if (pattern !== null) await scanKeys(link, pattern, ({ length }) => (keys += length));
       else keys += await countKeys(link);
     }
@@ -249,7 +255,7 @@ export class ServerRestore {
   private async markAgain(finder: MasterFinder, marker: string): Promise<boolean> {
     try {
       return await closing(await Masters.open(finder, this.target), async (masters) => {
-        await masters.linkOf(MARKER_KEY).ask(['SET', MARKER_KEY, marker, 'NX']);
+        await masters.linkOf(MARKER_KEY).request(['SET', MARKER_KEY, marker, 'NX']);
         return (await readMarker(masters)) !== '';
       });
     } catch (error) {
@@ -273,7 +279,7 @@ export class ServerRestore {
       replaces || master.slot !== -1 ? await checkWritable(master) : undefined,
     );
     try {
-      await guard.begin(masters, replaces ? null : (served) => this.expectEmpty(served));
+      await guard.begin(masters, replaces ? null : (servingMasters) => this.expectEmpty(servingMasters));
       if (!isWithheld(masters)) await startBranch(masters, guard.branch, dataset);
       await this.prepare(masters, marker, contents);
     } catch (error) {
@@ -286,7 +292,7 @@ export class ServerRestore {
   private async write(
     masters: Masters,
     dataset: Dataset,
-    { contents, conversion, lifetimes, maxWordBytes }: Needs,
+    { contents, conversion, lifetimes, maxArgumentBytes }: TargetRequirements,
     { text: marker, stays }: Marker,
   ): Promise<void> {
     const markerLink = masters.linkOf(MARKER_KEY);
@@ -295,7 +301,7 @@ export class ServerRestore {
       masters,
       conversion,
       () => this.observer.onProgress(sent, contents),
-      maxWordBytes,
+      maxArgumentBytes,
     );
     await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();
@@ -316,7 +322,7 @@ export class ServerRestore {
     const replicas = listedReplicas(
       masters.all.find(({ link }) => link === markerLink)?.info ?? new Map(),
     ).size;
-    if (replicas > 0) await markerLink.ask(['WAIT', String(replicas), String(MARKER_WAIT_MS)]);
+    if (replicas > 0) await markerLink.request(['WAIT', String(replicas), String(MARKER_WAIT_MS)]);
     await masters.expectNoFailover();
   }
 
@@ -335,16 +341,16 @@ export class ServerRestore {
       return await setFunctions();
     }
     // The functions come first, because only an attempt shows whether a server accepts them. A full server accepts none.
-    const isPutOff = await setFunctions().then(
+    const isDeferred = await setFunctions().then(
       () => false,
       (error: unknown) => isFull(error) || Promise.reject(error as Error),
     );
     this.hasWritten = true;
     // A backup must see the marker before a key is gone. A full server refuses it, and gets it after the deletion.
-    await markerLink.ask(['SET', MARKER_KEY, marker]);
+    await markerLink.request(['SET', MARKER_KEY, marker]);
     await masters.each((master) => this.deleteKeys(master, master.link === markerLink ? marker : null));
     await setMarker();
-    if (isPutOff) await setFunctions();
+    if (isDeferred) await setFunctions();
   }
 
   private async deleteKeys({ link, info }: Master, marker: string | null): Promise<void> {
@@ -352,7 +358,7 @@ export class ServerRestore {
     if (pattern === null) link.send(['FLUSHALL', 'ASYNC']);
     else await scanKeys(link, pattern, (keys) => keys.forEach((key) => link.send(['UNLINK', key])));
     // The marker comes back as early as possible. If the server is still full, it is set again later.
-    await link.askAll(marker === null ? [] : [['SET', MARKER_KEY, marker]]);
+    await link.requestAll(marker === null ? [] : [['SET', MARKER_KEY, marker]]);
     await untilFreed(this.platform, { link, info });
   }
 
@@ -377,7 +383,7 @@ async function startBranch(masters: Masters, branch: string | undefined, { label
   const origin = label === undefined || label === null ? [] : [label.id, label.branch.id];
   await masters.each(async ({ link, info }) => {
     if (!info.has('dataset_id')) return;
-    const reply = await link.ask(['DATASET', 'RESTORE', branch, ...origin]);
+    const reply = await link.request(['DATASET', 'RESTORE', branch, ...origin]);
     if (reply.type === 'error') throw link.refusal(reply.text, 'the new branch');
   });
 }

@@ -8,10 +8,10 @@ import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { encodeFunctionsPayload } from '../../../engine/persistence/rdb/dump-payload.js';
 import type { SlotSet } from '../../../cluster/view/slots.js';
-import { formatMoment } from '../listing/overview.js';
+import { formatRestorePoint } from '../listing/overview.js';
 import { findMasters } from '../taking/masters.js';
 import { storedRanges } from '../slot-owners.js';
-import { Attempts, closing } from './attempts.js';
+import { RestoreRetries, closing } from './restore-retries.js';
 import { asChecked, Contents, walk, type Dataset, type Selection } from './dataset.js';
 import { unfit } from './errors.js';
 import { lossToRepair, lostSlots } from './lost-data.js';
@@ -29,13 +29,19 @@ import {
   countLibraries,
   keyBytesAt,
   sizeLimitsOf,
-  Needs,
+  TargetRequirements,
   refuseEvictions,
   scanKeys,
 } from './target-checks.js';
 import { TargetGuard } from './target-guard.js';
 import { textOf, type TargetLink } from './target-link.js';
-import { checkCommands, checkDatasetKeys, checkKeys, hasKeyPatterns, SOME_KEY } from './target-rights.js';
+import {
+  checkCommands,
+  checkDatasetKeys,
+  checkKeys,
+  hasKeyPatterns,
+  SOME_KEY,
+} from './target-permissions.js';
 
 /** A key of this size is not sent if the target had it during the check. */
 const MIN_SKIPPED_BYTES = 64 * 1024;
@@ -80,13 +86,13 @@ export class SlotRestore {
     const { request, observer, selection } = this;
     const needs = await closing(await Masters.open(finder, this.target), async (masters) => {
       const versions = await acceptedVersions(masters);
-      const { payloadBytes, wordBytes } = await sizeLimitsOf(masters);
-      return new Needs(versions, true, selection.nowMs, undefined, payloadBytes, wordBytes);
+      const { payloadBytes, argumentBytes } = await sizeLimitsOf(masters);
+      return new TargetRequirements(versions, true, selection.nowMs, undefined, payloadBytes, argumentBytes);
     });
     const dataset = await this.openDataset();
     const { contents } = needs;
     await checkDataset(request, observer, dataset, selection, (entry) => needs.add(entry), contents);
-    const attempts = new Attempts(this.platform, finder, this.target, observer);
+    const attempts = new RestoreRetries(this.platform, finder, this.target, observer);
     return await closing(await attempts.open(), async (masters) => {
       if ((await masters.each(({ link }) => countLibraries(link))).every((count) => count > 0))
         contents.functions.clear();
@@ -135,7 +141,7 @@ export class SlotRestore {
     const loss = untilMs === null ? lossToRepair(latest, this.slots) : undefined;
     if (loss === undefined) return latest;
     this.observer.onWarning(
-      `The shard of these slots has lost data. Using its last restore point before that, ${formatMoment(loss.lastMs)}; --until chooses another.`,
+      `The shard of these slots has lost data. Using its last restore point before that, ${formatRestorePoint(loss.lastMs)}; --until chooses another.`,
     );
     return await source.open(loss.lastMs, this.slots);
   }
@@ -146,7 +152,7 @@ export class SlotRestore {
     if (loss !== undefined && this.request.pattern === null) await settle?.(loss, masters.identity);
   }
 
-  private async checkRights(masters: Masters, dataset: Dataset, needs: Needs): Promise<void> {
+  private async checkRights(masters: Masters, dataset: Dataset, needs: TargetRequirements): Promise<void> {
     // So far only values that need several commands have added to the needed commands.
     if (needs.commands.size > 0) needs.addCommand('RENAMENX', SOME_KEY, SOME_KEY);
     if (needs.contents.functions.size > 0) needs.addCommand('FUNCTION', 'RESTORE', '');
@@ -170,10 +176,10 @@ export class SlotRestore {
         { waiting: [] as { key: string; sizeBytes: number }[], allBytes: 0, missingBytes: 0 },
       ]),
     );
-    const ask = async ({ link }: Master): Promise<void> => {
+    const request = async ({ link }: Master): Promise<void> => {
       const tally = tallies.get(link)!;
       const entries = tally.waiting.splice(0);
-      const replies = await link.askAll([...entries.map(({ key }) => ['EXISTS', key]), ['PING']]);
+      const replies = await link.requestAll([...entries.map(({ key }) => ['EXISTS', key]), ['PING']]);
       for (const [at, { key, sizeBytes }] of entries.entries()) {
         if (replies[at].type === 'error') throw link.refusal(textOf(replies[at]), 'EXISTS');
         const exists = textOf(replies[at]) === '1';
@@ -189,12 +195,17 @@ export class SlotRestore {
         tallies
           .get(masters.linkOf(key))
           ?.waiting.push({ key, sizeBytes: Math.max(end - start, stringBytes) }),
-      afterChunk: () => masters.each(ask),
+      afterChunk: () => masters.each(request),
     });
     return overlap;
   }
 
-  private checkMemory(masters: Masters, master: Master, { memory }: Needs, overlap: Overlap): Promise<void> {
+  private checkMemory(
+    masters: Masters,
+    master: Master,
+    { memory }: TargetRequirements,
+    overlap: Overlap,
+  ): Promise<void> {
     const { pattern, replaces } = this.request;
     const keyBytes = keyBytesAt(masters, master, memory) * (overlap.missingShares.get(master.link) ?? 1);
     return checkRoom(master, keyBytes, () =>
@@ -203,7 +214,12 @@ export class SlotRestore {
   }
 
   /** Resolves to the number of keys that the masters had already. */
-  private async write(masters: Masters, dataset: Dataset, needs: Needs, overlap: Overlap): Promise<number> {
+  private async write(
+    masters: Masters,
+    dataset: Dataset,
+    needs: TargetRequirements,
+    overlap: Overlap,
+  ): Promise<number> {
     const { contents, conversion } = needs;
     this.hasWritten = true;
     await masters.each((master) => this.prepare(master, contents));
@@ -214,7 +230,7 @@ export class SlotRestore {
       conversion,
       overlap.largeKeys,
       onProgress,
-      needs.maxWordBytes,
+      needs.maxArgumentBytes,
     );
     await walk(asChecked(dataset), this.selection, sender, sent);
     await sender.finish();

@@ -8,9 +8,9 @@ import { DEFAULT_RDB_VERSION, ValueTypeCode } from '../../../data/rdb/format.js'
 import { quoteBytes } from '../../../base/resp/ascii.js';
 import { ByteRange } from '../../../base/resp/byte-range.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
-import { LONGEST_STRING_BYTES } from '../../../base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../base/resp/string-limits.js';
 import type { SlotSet } from '../../../cluster/view/slots.js';
-import type { Words } from '../taking/servers.js';
+import type { Args } from '../taking/servers.js';
 import { Conversion, isForeign, withValue } from '../../../engine/persistence/rdb/conversion.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { Contents, walk, type Dataset, type Selection, type Visitor } from './dataset.js';
@@ -18,9 +18,9 @@ import type { RawEntry } from '../../../engine/persistence/rdb/entry-scanner.js'
 import { RestoreError, unfit } from './errors.js';
 import { isLongString, payloadOf, sentBytesOf } from './key-sender.js';
 import { checkLosses } from './lost-data.js';
-import { MemoryNeed } from './memory-need.js';
+import { MemoryEstimate } from './memory-estimate.js';
 import type { RestoreObserver, RestoreRequest } from './request.js';
-import { SOME_KEY, unusedKey } from './target-rights.js';
+import { SOME_KEY, unusedKey } from './target-permissions.js';
 import { itemsOf, textOf, type TargetLink } from './target-link.js';
 import type { Master, Masters } from './masters.js';
 
@@ -36,10 +36,10 @@ const REDIS_RELEASES = [
 ];
 const EMPTY_STRING = Buffer.from([ValueTypeCode.String, 0]);
 const SCAN_COUNT = '5000';
-const MOST_MEASURED_KEYS = 1000;
+const MAX_MEASURED_KEYS = 1000;
 /** No server has a lower `proto-max-bulk-len`. */
-const LEAST_BULK_LIMIT_BYTES = 1024 * 1024;
-const TRIED_WORD_BYTES = 64;
+const MIN_BULK_LIMIT_BYTES = 1024 * 1024;
+const PROBE_ARGUMENT_BYTES = 64;
 const PROBE_LIFETIME_MS = 60_000;
 
 /** Counts keys by the power of two of their remaining time, so its memory does not grow with them. */
@@ -67,22 +67,22 @@ class Lifetimes {
 
 interface SizeLimits {
   /** A longer argument is sent in pieces. */
-  readonly wordBytes: number;
+  readonly argumentBytes: number;
   /** A collection with a longer payload is sent as commands. */
   readonly payloadBytes: number;
 }
 
 /** What a dataset needs of its target. */
-export class Needs {
+export class TargetRequirements {
   readonly contents = new Contents();
-  readonly memory = new MemoryNeed();
+  readonly memory = new MemoryEstimate();
   /** The first key of each foreign type, with its payload. */
   readonly samples = new Map<string, { readonly key: string; readonly payload: string }>();
   /** An example of each command, by its name. */
-  readonly commands = new Map<string, Words>();
+  readonly commands = new Map<string, Args>();
   /** The longest argument that can be sent in pieces, and the longest one that cannot. */
-  longestWordBytes = 0;
-  longestPayloadBytes = 0;
+  maxSplittableBytes = 0;
+  peakPayloadBytes = 0;
   /** The longest string that is sent in pieces. A server limits its length like that of an argument. */
   maxJoinedBytes = 0;
   readonly lifetimes: Lifetimes;
@@ -95,7 +95,7 @@ export class Needs {
     nowMs: number,
     targetName?: string,
     maxPayloadBytes?: number,
-    readonly maxWordBytes = Infinity,
+    readonly maxArgumentBytes = Infinity,
   ) {
     this.lifetimes = new Lifetimes(nowMs);
     this.conversion = new Conversion(versions, unfit, targetName, maxPayloadBytes);
@@ -104,13 +104,13 @@ export class Needs {
   add(entry: RawEntry): void {
     const { conversion, samples } = this;
     this.memory.add(this.isCluster ? slotOfRange(entry.key.bytes, entry.key.start, entry.key.end) : 0, entry);
-    if (isLongString(entry, this.maxWordBytes)) {
+    if (isLongString(entry, this.maxArgumentBytes)) {
       this.lifetimes.add(entry.expiresAtMs);
-      return this.addWord(entry.stringBytes);
+      return this.addArgument(entry.stringBytes);
     }
-    if (!conversion.isAcceptedAsItIs(entry)) return this.addConverted(entry);
+    if (!conversion.isAcceptedAsIs(entry)) return this.addConverted(entry);
     this.lifetimes.add(entry.expiresAtMs);
-    this.longestPayloadBytes = Math.max(this.longestPayloadBytes, sentBytesOf(entry));
+    this.peakPayloadBytes = Math.max(this.peakPayloadBytes, sentBytesOf(entry));
     if (!isForeign(entry.type)) return;
     const type = entry.type === ValueTypeCode.Array ? 'array' : entry.moduleName;
     if (samples.has(type)) return;
@@ -118,13 +118,13 @@ export class Needs {
     samples.set(type, { key: entry.keyText, payload: bytes.latin1Slice(start, end) });
   }
 
-  addCommand(...words: Words): void {
-    this.commands.set(words[0], words);
+  addCommand(...args: Args): void {
+    this.commands.set(args[0], args);
   }
 
-  private addWord(bytes: number): void {
-    if (bytes > this.longestWordBytes) this.longestWordBytes = bytes;
-    if (bytes > this.maxWordBytes) this.addCommand('EVAL', 'return', '1', SOME_KEY);
+  private addArgument(bytes: number): void {
+    if (bytes > this.maxSplittableBytes) this.maxSplittableBytes = bytes;
+    if (bytes > this.maxArgumentBytes) this.addCommand('EVAL', 'return', '1', SOME_KEY);
   }
 
   private addConverted(entry: RawEntry): void {
@@ -132,17 +132,17 @@ export class Needs {
     if (entry.type === ValueTypeCode.String)
       this.maxJoinedBytes = Math.max(this.maxJoinedBytes, entry.stringBytes);
     this.conversion.convert(entry, {
-      onPayload: (payload) => this.addWord(payload.length),
+      onPayload: (payload) => this.addArgument(payload.length),
       onCommands: (commands) => {
         this.addCommand('UNLINK', SOME_KEY);
         if (entry.expiresAtMs !== -1) this.addCommand('PEXPIREAT', SOME_KEY, '1');
-        for (const words of commands) {
-          for (const word of words) this.addWord(word.length);
-          if (this.commands.has(words[0])) continue;
+        for (const args of commands) {
+          for (const arg of args) this.addArgument(arg.length);
+          if (this.commands.has(args[0])) continue;
           this.commands.set(
-            words[0],
-            words.map((word, at) =>
-              at > 0 && word === keyText ? SOME_KEY : word.slice(0, TRIED_WORD_BYTES),
+            args[0],
+            args.map((arg, at) =>
+              at > 0 && arg === keyText ? SOME_KEY : arg.slice(0, PROBE_ARGUMENT_BYTES),
             ),
           );
         }
@@ -190,7 +190,14 @@ export async function checkDataset(
 /** Checks that a master can hold the types, the databases and the longest value. @throws RestoreError */
 export async function checkMaster(
   master: Master,
-  { contents, samples, longestWordBytes, longestPayloadBytes, maxJoinedBytes, maxWordBytes }: Needs,
+  {
+    contents,
+    samples,
+    maxSplittableBytes,
+    peakPayloadBytes,
+    maxJoinedBytes,
+    maxArgumentBytes,
+  }: TargetRequirements,
 ): Promise<void> {
   const { link, slot } = master;
   if (slot === -1) return;
@@ -201,19 +208,19 @@ export async function checkMaster(
     );
   }
   for (const database of [...contents.databases].filter((index) => index > 0)) {
-    const [reply] = await link.askAll([
+    const [reply] = await link.requestAll([
       ['SELECT', String(database)],
       ['SELECT', '0'],
     ]);
     if (reply.type === 'error')
       unfit(`the backup has keys in database ${database}, and ${link.refusal(reply.text, 'it').message}`);
   }
-  const longestBytes = Math.max(longestWordBytes, longestPayloadBytes);
-  if (longestBytes > LEAST_BULK_LIMIT_BYTES)
-    await checkLength(link, longestBytes, maxWordBytes === Infinity ? longestBytes : longestPayloadBytes);
+  const maxBytes = Math.max(maxSplittableBytes, peakPayloadBytes);
+  if (maxBytes > MIN_BULK_LIMIT_BYTES)
+    await checkLength(link, maxBytes, maxArgumentBytes === Infinity ? maxBytes : peakPayloadBytes);
   if (
     maxJoinedBytes > 0 &&
-    maxJoinedBytes > ((await settingOf(link, 'proto-max-bulk-len')) || LONGEST_STRING_BYTES)
+    maxJoinedBytes > ((await settingOf(link, 'proto-max-bulk-len')) || MAX_STRING_BYTES)
   )
     unfit(
       `the backup has a string of ${formatBytes(maxJoinedBytes)}, which exceeds proto-max-bulk-len of ${link.name}`,
@@ -224,7 +231,7 @@ export async function checkMaster(
 export async function checkWritable({ link, slot }: Master): Promise<void> {
   // This invalid command gets the same refusals as the flush, which is all that a master without slots receives.
   const key = slot === -1 ? null : unusedKey(slot);
-  const reply = await link.ask(
+  const reply = await link.request(
     key === null ? ['FLUSHALL', '?'] : ['SET', key, '', 'PX', String(PROBE_LIFETIME_MS)],
   );
   // A full server still deletes keys.
@@ -240,14 +247,17 @@ export async function sizeLimitsOf(masters: Masters): Promise<SizeLimits> {
       (a, b) => Math.min(a, b || Infinity),
       Infinity,
     );
-  const wordBytes = await lowest('proto-max-bulk-len');
+  const argumentBytes = await lowest('proto-max-bulk-len');
   // The input buffer also holds the commands that follow.
-  return { wordBytes, payloadBytes: Math.min(wordBytes, (await lowest('client-query-buffer-limit')) / 2) };
+  return {
+    argumentBytes,
+    payloadBytes: Math.min(argumentBytes, (await lowest('client-query-buffer-limit')) / 2),
+  };
 }
 
 /** A numeric setting of a server; 0 if it does not reveal it. */
 async function settingOf(link: TargetLink, name: string): Promise<number> {
-  return Number(textOf(itemsOf(await link.ask(['CONFIG', 'GET', name])).at(1)));
+  return Number(textOf(itemsOf(await link.request(['CONFIG', 'GET', name])).at(1)));
 }
 
 /** @param unsplitBytes the longest argument that cannot be sent in pieces */
@@ -262,7 +272,7 @@ async function checkLength(link: TargetLink, bytes: number, unsplitBytes: number
     // Probe the limit, because hosted servers deny CONFIG. A server closes the connection after an argument that is too long, and PING
     // takes only one.
     await link
-      .ask(['PING', 'x'.repeat(bytes), ''])
+      .request(['PING', 'x'.repeat(bytes), ''])
       .then(() => link.call('PING'))
       .catch(() => refuse(`${link.name} does not accept an argument of that size`));
     return;
@@ -275,7 +285,7 @@ async function checkLength(link: TargetLink, bytes: number, unsplitBytes: number
  */
 export async function checkMemory(
   masters: Masters,
-  { memory }: Needs,
+  { memory }: TargetRequirements,
   pattern: string | null,
 ): Promise<void> {
   await masters.each((master) =>
@@ -287,7 +297,7 @@ export async function checkMemory(
   );
 }
 
-export function keyBytesAt(masters: Masters, master: Master, memory: MemoryNeed): number {
+export function keyBytesAt(masters: Masters, master: Master, memory: MemoryEstimate): number {
   return memory.bytesAt(master.info, (slot) => masters.all[masters.indexBySlot[slot]] === master);
 }
 
@@ -308,9 +318,9 @@ export async function checkRoom(
   if (keyBytes === 0 || limitBytes === 0) return;
   const backlogBytes = number('repl_backlog_active') * Math.min(number('repl_backlog_size'), keyBytes);
   const neededBytes = number('used_memory_startup') + backlogBytes + keyBytes;
-  const ownBytes =
+  const existingBytes =
     number('used_memory_startup') + number('mem_replication_backlog') + number('mem_not_counted_for_evict');
-  const otherBytes = freedBytes === null ? 0 : number('used_memory') - ownBytes - (await freedBytes());
+  const otherBytes = freedBytes === null ? 0 : number('used_memory') - existingBytes - (await freedBytes());
   if (neededBytes + Math.max(0, otherBytes) <= limitBytes) return;
   const sizes = `${formatBytes(neededBytes + Math.max(0, otherBytes))} at ${link.name}, and ${limit} there is ${formatBytes(limitBytes)}`;
   unfit(`the data need about ${sizes}`);
@@ -323,8 +333,8 @@ export async function bytesOfKeys(link: TargetLink, pattern: string, slots?: Slo
     link,
     pattern,
     async (keys) => {
-      const measured = keys.slice(0, MOST_MEASURED_KEYS - measuredCount);
-      for (const reply of await link.askAll(measured.map((key) => ['MEMORY', 'USAGE', key])))
+      const measured = keys.slice(0, MAX_MEASURED_KEYS - measuredCount);
+      for (const reply of await link.requestAll(measured.map((key) => ['MEMORY', 'USAGE', key])))
         measuredBytes += Number(textOf(reply)) || 0;
       measuredCount += measured.length;
       keyCount += keys.length;
@@ -362,7 +372,7 @@ export async function acceptedVersions(masters: Masters): Promise<number[]> {
 
 async function refuseFenced({ link, info }: Master): Promise<void> {
   if (!info.has('min_slaves_good_slaves')) return;
-  if (textOf(itemsOf(await link.ask(['CONFIG', 'GET', FENCE[0]])).at(1)) !== FENCE[1]) return;
+  if (textOf(itemsOf(await link.request(['CONFIG', 'GET', FENCE[0]])).at(1)) !== FENCE[1]) return;
   throw new RestoreError(
     'REFUSED',
     `${link.name} was fenced by a migration, with ${FENCE[0]} ${FENCE[1]}. \`vedette migrate rollback\` copies the data back and removes the fence. ` +
@@ -372,7 +382,7 @@ async function refuseFenced({ link, info }: Master): Promise<void> {
 
 /** Whether a master accepts a payload. With an expiry time in the past it decodes the payload, and stores nothing. */
 async function accepts({ link, slot }: Master, payload: string): Promise<boolean> {
-  const reply = await link.ask(['RESTORE', unusedKey(slot), '1', payload, 'ABSTTL']);
+  const reply = await link.request(['RESTORE', unusedKey(slot), '1', payload, 'ABSTTL']);
   if (reply.type !== 'error') return true;
   if (/^ERR (DUMP payload|Bad data format)/.test(reply.text)) return false;
   throw link.refusal(reply.text, 'RESTORE');

@@ -9,9 +9,9 @@ import type { Platform } from '../../../base/platform/platform.js';
 import {
   covers,
   formatMarks,
-  isWholeDataset,
+  isEntireDataset,
   RESTORE_COMMAND,
-  type TargetMark,
+  type RestoreMark,
 } from '../../../instance/migration/restore-marks.js';
 import { listedReplicas } from '../../../client/reply-text.js';
 import { RestoreError } from './errors.js';
@@ -27,11 +27,11 @@ export class TargetGuard {
   /** The data are complete, and only the marks are left to remove. */
   isComplete = false;
   private hasBegun = false;
-  private before = new Map<Master, readonly TargetMark[]>();
+  private before = new Map<Master, readonly RestoreMark[]>();
 
   constructor(
     private readonly platform: Platform,
-    private mark: TargetMark,
+    private mark: RestoreMark,
   ) {}
 
   get branch(): string | undefined {
@@ -56,22 +56,25 @@ export class TargetGuard {
    * that have served until now.
    * @throws RestoreError
    */
-  async begin(masters: Masters, expectEmpty: ((served: Master[]) => Promise<void>) | null): Promise<void> {
+  async begin(
+    masters: Masters,
+    expectEmpty: ((servingMasters: Master[]) => Promise<void>) | null,
+  ): Promise<void> {
     const { mark } = this;
-    const isReplaced = (other: TargetMark): boolean => covers(mark, other);
+    const isReplaced = (other: RestoreMark): boolean => covers(mark, other);
     if (
       this.hasBegun &&
       marksOf(masters).some((other) => other.id !== mark.id && covers(other, mark) && isReplaced(other))
     )
       throw new RestoreError('REFUSED', 'another restore of these keys has begun');
     const guarded = (await masters.each(async (master) => ((await hasGuard(master)) ? [master] : []))).flat();
-    const served = guarded.filter(
+    const servingMasters = guarded.filter(
       ({ marks }) => !marks.some((other) => covers(other, mark) && !other.isComplete),
     );
     // The mark is set only on an empty server, so a kill leaves none on data that a repetition would then overwrite.
     const needsEmpty = (master: Master): boolean =>
-      expectEmpty !== null && isWholeDataset(mark) && served.includes(master);
-    await expectEmpty?.(served);
+      expectEmpty !== null && isEntireDataset(mark) && servingMasters.includes(master);
+    await expectEmpty?.(servingMasters);
     this.before = new Map(guarded.map((master) => [master, master.marks]));
     await masters.each(async (master) => {
       if (!guarded.includes(master)) return;
@@ -83,7 +86,7 @@ export class TargetGuard {
       this.isActive = true;
     });
     this.hasBegun = true;
-    await expectEmpty?.(served);
+    await expectEmpty?.(servingMasters);
   }
 
   /**
@@ -97,16 +100,16 @@ export class TargetGuard {
 
   /** @throws RestoreError */
   async end(masters: Masters): Promise<void> {
-    const isOwn = (other: TargetMark): boolean =>
+    const isSameRestore = (other: RestoreMark): boolean =>
       other.id === this.mark.id || (other.content === this.mark.content && covers(this.mark, other));
-    const marked = masters.all.filter(({ marks }) => marks.some(isOwn));
+    const marked = masters.all.filter(({ marks }) => marks.some(isSameRestore));
     this.isComplete = true;
     if (masters.all.length > 1)
       await masters.each(async (master) => {
         if (!marked.includes(master)) return;
         await setMarks(
           master,
-          master.marks.map((mark) => (isOwn(mark) ? { ...mark, isComplete: true } : mark)),
+          master.marks.map((mark) => (isSameRestore(mark) ? { ...mark, isComplete: true } : mark)),
         );
         await waitForReplicas(this.platform, master);
       });
@@ -114,17 +117,17 @@ export class TargetGuard {
       if (!marked.includes(master)) return;
       await setMarks(
         master,
-        master.marks.filter((mark) => !isOwn(mark)),
+        master.marks.filter((mark) => !isSameRestore(mark)),
       );
       // Wait for the replicas, so that a promoted one does not have the mark. It has the data, so a slow one is no failure.
       const replicas = listedReplicas(master.info).size;
-      if (replicas > 0) await master.link.ask(['WAIT', String(replicas), String(RELEASE_WAIT_MS)]);
+      if (replicas > 0) await master.link.request(['WAIT', String(replicas), String(RELEASE_WAIT_MS)]);
     });
     this.isActive = false;
   }
 }
 
-export function marksOf({ all }: Masters): TargetMark[] {
+export function marksOf({ all }: Masters): RestoreMark[] {
   return all.flatMap(({ marks }) => marks);
 }
 
@@ -134,11 +137,11 @@ export function marksOf({ all }: Masters): TargetMark[] {
  */
 export async function setMarks(
   master: Master,
-  marks: readonly TargetMark[],
+  marks: readonly RestoreMark[],
   needsEmpty = false,
 ): Promise<void> {
   const texts = [master.marks, marks].map(formatMarks);
-  const reply = await master.link.ask([...RESTORE_COMMAND, ...texts, ...(needsEmpty ? ['EMPTY'] : [])]);
+  const reply = await master.link.request([...RESTORE_COMMAND, ...texts, ...(needsEmpty ? ['EMPTY'] : [])]);
   if (reply.type === 'error') throw master.link.refusal(reply.text, RESTORE_COMMAND.join(' '));
   master.marks = marks;
 }
@@ -146,7 +149,7 @@ export async function setMarks(
 async function hasGuard({ link, info }: Master): Promise<boolean> {
   if (!info.has('vedette_version')) return false;
   // This form of the command is invalid, so it does not admit the connection to a mark that has appeared meanwhile.
-  const text = textOf(await link.ask([...RESTORE_COMMAND, '?']));
+  const text = textOf(await link.request([...RESTORE_COMMAND, '?']));
   if (text.startsWith('ERR syntax')) return true;
   if (text.startsWith('ERR')) return false;
   throw link.refusal(text, RESTORE_COMMAND.join(' '));

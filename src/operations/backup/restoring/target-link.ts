@@ -6,11 +6,11 @@ import type { WireConnection } from '../../../client/wire/wire-connection.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CommandWriter, encodeCommand } from '../../../base/resp/command-writer.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
-import { SECTIONS_REFUSED, type Servers, type Words } from '../taking/servers.js';
+import { SECTIONS_REFUSED, type Servers, type Args } from '../taking/servers.js';
 import { RestoreError } from './errors.js';
 
 /** These errors end when a failover, a start or the move of a slot is over. */
-const PASSING_ERROR =
+const TRANSIENT_ERROR =
   /^(READONLY|MOVED|ASK|TRYAGAIN|CLUSTERDOWN|LOADING|MASTERDOWN|NOTLEADING|NOREPLICAS|UNCONFIRMED|UNBLOCKED|RESTORING)\b/;
 
 /** The interval of keep-alive PINGs, which is below one second, the shortest `timeout` of a server. */
@@ -24,12 +24,12 @@ export class TargetLink {
   acceptsReply: ((reply: WireReply, number: number) => boolean) | null = null;
   private replyCount = 0;
   /** The replies to the commands from this number on are returned to the caller, and may be errors. */
-  private firstQuestion = Infinity;
-  private answers: WireReply[] = [];
+  private firstQueryNumber = Infinity;
+  private responses: WireReply[] = [];
   private failure: RestoreError | null = null;
   private heartbeat: Timer | null = null;
   private isPinging = false;
-  private takesSections = true;
+  private acceptsSections = true;
   private wake = (): void => undefined;
 
   private constructor(
@@ -44,7 +44,10 @@ export class TargetLink {
 
   /** @throws BackupError */
   static async open(servers: Servers, address: HostAndPort): Promise<TargetLink> {
-    return await servers.openOwn(address, (connection) => new TargetLink(formatAddress(address), connection));
+    return await servers.openDedicated(
+      address,
+      (connection) => new TargetLink(formatAddress(address), connection),
+    );
   }
 
   /** Sends PING while the link is idle, so that the server's `timeout` does not close it. */
@@ -57,8 +60,8 @@ export class TargetLink {
   }
 
   /** Adds a command whose reply is only checked for an error. */
-  send(words: Words): void {
-    this.output.words(words);
+  send(args: Args): void {
+    this.output.words(args);
     this.commandCount++;
   }
 
@@ -71,40 +74,40 @@ export class TargetLink {
   }
 
   /** Resolves to the replies, which may be errors. All earlier commands have succeeded then. @throws RestoreError */
-  async askAll(commands: readonly Words[]): Promise<WireReply[]> {
-    [this.firstQuestion, this.answers] = [this.commandCount, []];
-    for (const words of commands) this.send(words);
+  async requestAll(commands: readonly Args[]): Promise<WireReply[]> {
+    [this.firstQueryNumber, this.responses] = [this.commandCount, []];
+    for (const args of commands) this.send(args);
     await this.flush();
     await this.until(() => this.replyCount === this.commandCount);
-    this.firstQuestion = Infinity;
-    return this.answers;
+    this.firstQueryNumber = Infinity;
+    return this.responses;
   }
 
-  async ask(words: Words): Promise<WireReply> {
-    return (await this.askAll([words]))[0];
+  async request(args: Args): Promise<WireReply> {
+    return (await this.requestAll([args]))[0];
   }
 
   /** Like {@link request}, but an error reply rejects. */
-  async call(...words: Words): Promise<WireReply> {
-    const reply = await this.ask(words);
-    if (reply.type === 'error') throw this.refusal(reply.text, words[0]);
+  async call(...args: Args): Promise<WireReply> {
+    const reply = await this.request(args);
+    if (reply.type === 'error') throw this.refusal(reply.text, args[0]);
     return reply;
   }
 
   /** Requests INFO. A server that refuses the sections returns its default ones. */
-  async info(...sections: Words): Promise<InfoFields> {
-    if (this.takesSections) {
-      const reply = await this.ask(['INFO', ...sections]);
+  async info(...sections: Args): Promise<InfoFields> {
+    if (this.acceptsSections) {
+      const reply = await this.request(['INFO', ...sections]);
       if (reply.type !== 'error') return infoFields(textOf(reply));
       if (!SECTIONS_REFUSED.test(reply.text)) throw this.refusal(reply.text, 'INFO');
-      this.takesSections = false;
+      this.acceptsSections = false;
     }
     return infoFields(textOf(await this.call('INFO')));
   }
 
   /** The error for an error reply. */
   refusal(text: string, subject: string): RestoreError {
-    const code = PASSING_ERROR.test(text) ? 'UNAVAILABLE' : 'REFUSED';
+    const code = TRANSIENT_ERROR.test(text) ? 'UNAVAILABLE' : 'REFUSED';
     return new RestoreError(code, `${this.name} refuses ${subject}: ${textFromBytes(text)}`);
   }
 
@@ -125,7 +128,7 @@ export class TargetLink {
     for (;;) {
       const reply = await this.connection.readMessage();
       if (this.isPinging) this.isPinging = false;
-      else if (this.replyCount++ >= this.firstQuestion) this.answers.push(reply);
+      else if (this.replyCount++ >= this.firstQueryNumber) this.responses.push(reply);
       else if (this.acceptsReply?.(reply, this.replyCount - 1) !== true && reply.type === 'error')
         return this.end(this.refusal(reply.text, 'a write'));
       if (this.replyCount === this.commandCount) this.wake();

@@ -69,14 +69,14 @@ export async function beginDownload(
         await changed();
         continue;
       }
-      const taken = waiting;
+      const received = waiting;
       waiting = [];
       stall = servers.platform.timers.after(STALL_LIMIT_MS, () =>
         finish(new BackupError('PLACE', `The storage accepted no data for ${STALL_LIMIT_MS / 1000} s.`)),
       );
-      yield taken.length === 1 ? taken[0].bytes : Buffer.concat(taken.map((chunk) => chunk.bytes));
+      yield received.length === 1 ? received[0].bytes : Buffer.concat(received.map((chunk) => chunk.bytes));
       stall.cancel();
-      for (const { done } of taken) done(null);
+      for (const { done } of received) done(null);
     }
   }
 

@@ -23,16 +23,16 @@ export async function openFollowerLink(
   { address, info }: ServerState,
   purpose: 'snapshot' | 'stream' | 'snapshot and stream',
 ): Promise<FollowerLink> {
-  return await servers.openOwn(address, async (connection) => {
-    const accepts = async (...words: string[]): Promise<boolean> =>
-      (await connection.ask(words)).type !== 'error';
-    const demand = async (words: string[]): Promise<void> => {
-      const reply = await connection.ask(words);
+  return await servers.openDedicated(address, async (connection) => {
+    const accepts = async (...args: string[]): Promise<boolean> =>
+      (await connection.ask(args)).type !== 'error';
+    const requireSuccess = async (args: string[]): Promise<void> => {
+      const reply = await connection.ask(args);
       if (reply.type === 'error') throw sourceError(address, reply.text);
     };
-    await demand(['REPLCONF', 'listening-port', '-1', ...CAPABILITIES]);
+    await requireSuccess(['REPLCONF', 'listening-port', '-1', ...CAPABILITIES]);
     const isHidden = info.has('vedette_version') && (await accepts('REPLCONF', 'follower', '1'));
-    if (purpose === 'snapshot') await demand(['REPLCONF', 'rdb-only', '1']);
+    if (purpose === 'snapshot') await requireSuccess(['REPLCONF', 'rdb-only', '1']);
     if (purpose !== 'stream') {
       // Valkey needs the version to send its newest format. On a stream it would make CLUSTER SETSLOT wait for this link.
       const version = info.get('valkey_version');

@@ -9,10 +9,10 @@ import {
 import type { HostAndPort } from '../../../client/address.js';
 import { infoFields } from '../../../client/info.js';
 import { ReplyError } from '../../../client/reply.js';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import type { Hashing } from '../../../base/platform/platform.js';
-import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
-import { isHash } from '../format/access.js';
+import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
+import { isHash } from '../format/users-and-settings.js';
 import type { Access } from '../format/types.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
@@ -55,7 +55,7 @@ export async function readGroupAccess(
   const fileUsers = new Set(origins.fileUsers);
   const users = lines.flatMap((line) => {
     const [, name = '', ...all] = String(line).split(' ');
-    if (name.startsWith(OWN_USER_PREFIX)) return [];
+    if (name.startsWith(INTERNAL_USER_PREFIX)) return [];
     const rules = name === 'default' ? all.filter((rule) => !isHash(rule) && rule !== 'nopass') : all;
     return { name, rules, isFromFile: fileUsers.has(fingerprintOf(hash, name)), lacksPasswords: false };
   });

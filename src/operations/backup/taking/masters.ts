@@ -39,7 +39,7 @@ export interface Masters {
    */
   read(): Promise<ServerState[]>;
   /** As {@link read}, but in a cluster one master with slots is enough. */
-  readAnswering(): Promise<ServerState[]>;
+  readResponding(): Promise<ServerState[]>;
   close(): void;
 }
 
@@ -60,7 +60,7 @@ export async function findMasters(
   const common = { description: { kind: mode, name }, servers, seeds, machineName };
   if (name !== null) {
     const group = groupMaster(servers, source, name);
-    return { ...common, ...group, readAnswering: group.read };
+    return { ...common, ...group, readResponding: group.read };
   }
   const finder: { read(needsAll: boolean): Promise<ServerState[]> } =
     mode === 'server'
@@ -69,7 +69,7 @@ export async function findMasters(
   return {
     ...common,
     read: () => finder.read(true),
-    readAnswering: () => finder.read(false),
+    readResponding: () => finder.read(false),
     close: () => servers.close(),
   };
 }
@@ -102,7 +102,7 @@ class NamedServer {
       host: named.info.get('master_host') ?? '',
       port: Number(named.info.get('master_port')),
     };
-    const [master] = await answersOf([readServer(this.servers, address)]);
+    const [master] = await successesOf([readServer(this.servers, address)]);
     if (master?.replid === named.replid) {
       this.hasReachedMaster = true;
       return [{ ...master, replicas: [this.address] }];
@@ -177,19 +177,22 @@ class ClusterMasters {
 
   async read(needsAll: boolean): Promise<NodeState[]> {
     if (this.views.length > 0) {
-      const [masters] = await answersOf([this.readMasters(needsAll)]);
+      const [masters] = await successesOf([this.readMasters(needsAll)]);
       if (masters !== undefined) return masters;
     }
     const known = this.addressesOf(() => true);
     const attempts = distinct([...this.seeds, ...known]).map((address) => readNode(this.servers, address));
-    const views = await answersOf(attempts);
+    const views = await successesOf(attempts);
     const isFirst = this.views.length === 0;
     const knows = (view: NodeState, other: NodeState): boolean =>
       view.nodes.some(({ id }) => id === other.myself.id);
     const serving = views.filter(({ nodes }) => nodes.some(({ slots }) => slots.length > 0));
-    const stranger = serving.find((view) => !knows(view, serving[0]) && !knows(serving[0], view));
-    if (isFirst && stranger !== undefined)
-      throw sourceError(stranger.address, `it is not in the cluster of ${formatAddress(serving[0].address)}`);
+    const foreignNode = serving.find((view) => !knows(view, serving[0]) && !knows(serving[0], view));
+    if (isFirst && foreignNode !== undefined)
+      throw sourceError(
+        foreignNode.address,
+        `it is not in the cluster of ${formatAddress(serving[0].address)}`,
+      );
     this.views = views.length > 0 ? views : await Promise.all(attempts);
     return await this.readMasters(needsAll);
   }
@@ -200,8 +203,8 @@ class ClusterMasters {
         flags.has('master') && (slots.length > 0 || !(flags.has('fail') || flags.has('fail?'))),
     );
     const attempts = addresses.map((address) => readNode(this.servers, address));
-    const answers = await answersOf(attempts);
-    const masters = [...new Map(answers.map((node) => [node.myself.id, node])).values()].filter(
+    const responses = await successesOf(attempts);
+    const masters = [...new Map(responses.map((node) => [node.myself.id, node])).values()].filter(
       ({ isMaster }) => isMaster,
     );
     const slot = this.missingSlot(masters);
@@ -222,14 +225,14 @@ class ClusterMasters {
 
   /** A node may not know its own address, so the address at which it has answered counts. */
   private addressesOf(isWanted: (node: NodeState['myself']) => boolean): HostAndPort[] {
-    const answered = new Map(this.views.map(({ myself, address }) => [myself.id, address]));
+    const responders = new Map(this.views.map(({ myself, address }) => [myself.id, address]));
     const nodes = this.views.flatMap((view) => view.nodes).filter(isWanted);
-    return distinct(nodes.flatMap(({ id, address }) => answered.get(id) ?? address ?? []));
+    return distinct(nodes.flatMap(({ id, address }) => responders.get(id) ?? address ?? []));
   }
 }
 
 /** The results of the attempts that have reached their server. */
-export async function answersOf<Answer>(attempts: readonly Promise<Answer>[]): Promise<Answer[]> {
+export async function successesOf<Answer>(attempts: readonly Promise<Answer>[]): Promise<Answer[]> {
   return (await Promise.allSettled(attempts)).flatMap((outcome) => {
     if (outcome.status === 'fulfilled') return [outcome.value];
     if (outcome.reason instanceof BackupError) return [];
@@ -258,7 +261,7 @@ async function monitoredMasters(
   const sentinels = new Servers({ timers: platform.timers, network }, sentinelCredentials, timeoutMs);
   try {
     const attempts = seeds.map((seed) => sentinels.call(seed, ['SENTINEL', 'MASTERS']));
-    const [masters] = (await answersOf(attempts)).at(0) ?? (await attempts[0]);
+    const [masters] = (await successesOf(attempts)).at(0) ?? (await attempts[0]);
     return (Array.isArray(masters) ? masters : []).flatMap((master) => fieldsOf(master) ?? []);
   } finally {
     sentinels.close();

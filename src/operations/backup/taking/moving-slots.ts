@@ -17,17 +17,17 @@ import { BackupError } from '../errors.js';
 import { NO_OWNER, ownersOf, settledSlots, targetOf } from '../slot-owners.js';
 import type { Masters } from './masters.js';
 import { isNode } from './server-state.js';
-import { sourceError, type Words } from './servers.js';
+import { sourceError, type Args } from './servers.js';
 
-const SLOTS_AT_ONCE = 128;
-const KEYS_AT_ONCE = 128;
+const SLOTS_PER_BATCH = 128;
+const KEYS_PER_BATCH = 128;
 const FILE_BYTES = 32 * 1024 * 1024;
-const MOST_ROUNDS = 100;
+const MAX_ROUNDS = 100;
 const ROUND_DELAY_MS = 50;
 const REPLY_LIMIT_MS = 60_000;
 const ALL_KEYS = String(2 ** 31 - 1);
 const NO_SUCH_KEY = -2;
-const PASSING_CODES: ReadonlySet<string> = new Set(['MOVED', 'ASK', 'TRYAGAIN', 'CLUSTERDOWN']);
+const TRANSIENT_CODES: ReadonlySet<string> = new Set(['MOVED', 'ASK', 'TRYAGAIN', 'CLUSTERDOWN']);
 
 export class MovingSlots {
   /** The files being written, by RDB version, because each holds the values of one version. */
@@ -44,11 +44,11 @@ export class MovingSlots {
 
   /** @throws BackupError */
   async copy(slots: readonly number[]): Promise<void> {
-    for (let at = 0; at < slots.length; at += SLOTS_AT_ONCE) {
-      let left = slots.slice(at, at + SLOTS_AT_ONCE);
+    for (let at = 0; at < slots.length; at += SLOTS_PER_BATCH) {
+      let left = slots.slice(at, at + SLOTS_PER_BATCH);
       this.copied = new BytesSet();
       for (let round = 0; left.length > 0; round++) {
-        if (round === MOST_ROUNDS || this.signal.aborted)
+        if (round === MAX_ROUNDS || this.signal.aborted)
           throw new BackupError('SOURCE', `Slot ${left[0]} could not be read while it moved.`);
         if (round > 0) await delay(this.masters.servers.platform.timers, ROUND_DELAY_MS);
         left = await this.round(left);
@@ -89,13 +89,13 @@ export class MovingSlots {
   ): Promise<Map<number, NodeView>> {
     const complete = new Map<number, NodeView>();
     if (slots.length === 0) return complete;
-    const [keyspace] = await this.ask(address, 0, [['INFO', 'keyspace']]);
+    const [keyspace] = await this.request(address, 0, [['INFO', 'keyspace']]);
     const databases = [...infoFields(keyspace).keys()].map((name) => Number(name.slice('db'.length)));
     const listings = slots.map((slot) => ['CLUSTER', 'GETKEYSINSLOT', String(slot), ALL_KEYS]);
     const failed = new Set<number>();
     for (const database of new Set([0, ...databases])) {
       const replies = (
-        await this.ask(address, database, [['MULTI'], ['CLUSTER', 'NODES'], ...listings, ['EXEC']])
+        await this.request(address, database, [['MULTI'], ['CLUSTER', 'NODES'], ...listings, ['EXEC']])
       ).at(-1);
       const [lines, ...lists] = Array.isArray(replies) ? replies : [];
       const myself = parseClusterNodes(String(lines)).find(({ flags }) => flags.has('myself'));
@@ -109,11 +109,11 @@ export class MovingSlots {
         complete.set(slot, myself);
         return list.map(String).filter((key) => !this.copied.has(`${database} ${key}`));
       });
-      for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
+      for (let at = 0; at < keys.length; at += KEYS_PER_BATCH) {
         for (const { slot, code } of await this.copyKeys(
           address,
           database,
-          keys.slice(at, at + KEYS_AT_ONCE),
+          keys.slice(at, at + KEYS_PER_BATCH),
         )) {
           // The target of an open slot is read next.
           if (code !== 'ASK' || role === 'target' || !open.has(slot)) failed.add(slot);
@@ -130,13 +130,8 @@ export class MovingSlots {
     database: number,
     keys: readonly string[],
   ): Promise<{ slot: number; code: string }[]> {
-    const commandsOf = (key: string): Words[] => [
-      ['ASKING'],
-      ['DUMP', key],
-      ['ASKING'],
-      ['PEXPIRETIME', key],
-    ];
-    const replies = await this.ask(address, database, keys.flatMap(commandsOf));
+    const commandsOf = (key: string): Args[] => [['ASKING'], ['DUMP', key], ['ASKING'], ['PEXPIRETIME', key]];
+    const replies = await this.request(address, database, keys.flatMap(commandsOf));
     const redirections = keys.flatMap((key, at) => {
       const [payload, expiresAtMs] = [replies[4 * at + 1], replies[4 * at + 3]];
       const refusal = [payload, expiresAtMs].find((reply) => reply instanceof ReplyError);
@@ -150,11 +145,11 @@ export class MovingSlots {
   }
 
   /** @throws BackupError for an error that no move explains */
-  private async ask(address: HostAndPort, database: number, commands: readonly Words[]): Promise<Reply[]> {
+  private async request(address: HostAndPort, database: number, commands: readonly Args[]): Promise<Reply[]> {
     const all = database === 0 ? commands : [['SELECT', String(database)], ...commands, ['SELECT', '0']];
     const replies = await this.masters.servers.pipeline(address, all, REPLY_LIMIT_MS);
     for (const reply of replies.flat()) {
-      if (reply instanceof ReplyError && !PASSING_CODES.has(reply.code))
+      if (reply instanceof ReplyError && !TRANSIENT_CODES.has(reply.code))
         throw sourceError(address, reply.message);
     }
     return database === 0 ? replies : replies.slice(1, -1);
@@ -171,9 +166,9 @@ export class MovingSlots {
     this.copied.add(`${database} ${key}`);
   }
 
-  private async storeFiles(leastBytes: number): Promise<void> {
+  private async storeFiles(minBytes: number): Promise<void> {
     for (const [version, { writer, sizeBytes, keys }] of this.files) {
-      if (sizeBytes < leastBytes) continue;
+      if (sizeBytes < minBytes) continue;
       this.files.delete(version);
       await this.store(writer.end(), keys);
     }

@@ -1,7 +1,7 @@
 /** Chooses the server of a shard that a backup reads from. */
 import { formatAddress } from '../../../client/address.js';
 import { delay } from '../../../base/platform/delay.js';
-import { answersOf } from './masters.js';
+import { successesOf } from './masters.js';
 import { hasLink, readServer, type ServerState } from './server-state.js';
 import type { Servers } from './servers.js';
 
@@ -20,7 +20,7 @@ export async function currentReplica(
   let addresses = [...master.replicas].sort((a, b) => (formatAddress(a) < formatAddress(b) ? -1 : 1));
   for (let step = 0; step < CATCH_UP_STEPS && addresses.length > 0; step++) {
     if (step > 0) await delay(servers.platform.timers, CATCH_UP_STEP_MS);
-    const states = await answersOf(addresses.map((address) => readServer(servers, address)));
+    const states = await successesOf(addresses.map((address) => readServer(servers, address)));
     const linked = states.filter(
       (state) => state.replid === master.replid && hasLink(state) && isUsable(state),
     );

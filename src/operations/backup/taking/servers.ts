@@ -3,7 +3,7 @@ import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { ClientPlatform } from '../../../client/connection.js';
 import { loginCommand, loginWith, type Credentials } from '../../../client/credentials.js';
 import { infoFields, type InfoFields } from '../../../client/info.js';
-import { KeptConnection } from '../../../client/kept-connection.js';
+import { ReusableConnection } from '../../../client/reusable-connection.js';
 import { QueryPool } from '../../../client/query-pool.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { WireConnection } from '../../../client/wire/wire-connection.js';
@@ -19,7 +19,7 @@ const SILENCE_LIMIT_MS = 60_000;
 /** Before Redis 7.0 INFO takes one section at most, and a managed service may know none. */
 export const SECTIONS_REFUSED = /^ERR .*(syntax|wrong number|section|support|invalid|unknown)/i;
 
-export type Words = readonly string[];
+export type Args = readonly string[];
 
 export class Servers {
   /** A migration also reads services whose INFO has no role or replication id. */
@@ -30,7 +30,7 @@ export class Servers {
   readonly withoutSections = new Set<string>();
   private readonly connections = new QueryPool(
     (address) =>
-      new KeptConnection(
+      new ReusableConnection(
         this.platform,
         address,
         loginWith(this.credentials, { isOptional: true }),
@@ -48,24 +48,24 @@ export class Servers {
   /** Sends commands in one pipeline. An error reply is a reply. @throws BackupError */
   async pipeline(
     address: HostAndPort,
-    commands: readonly Words[],
+    commands: readonly Args[],
     timeoutMs = this.timeoutMs,
   ): Promise<Reply[]> {
     if (this.isClosed) throw sourceError(address, 'the backup has ended');
     const connection = this.connections.of(address).open();
-    const ask = (words: Words): Promise<Reply> =>
+    const request = (args: Args): Promise<Reply> =>
       new Promise((resolve, reject) => {
         const settle = (error: Error | null, reply: Reply): void =>
           error === null
             ? resolve(reply)
             : reject(sourceError(address, systemErrorText(error), { cause: error }));
-        connection.ask(words, settle, timeoutMs);
+        connection.ask(args, settle, timeoutMs);
       });
-    return await Promise.all(commands.map(ask));
+    return await Promise.all(commands.map(request));
   }
 
   /** @throws BackupError also for an error reply */
-  async call(address: HostAndPort, ...commands: readonly Words[]): Promise<Reply[]> {
+  async call(address: HostAndPort, ...commands: readonly Args[]): Promise<Reply[]> {
     const replies = await this.pipeline(address, commands);
     const refusal = replies.flat().find((reply) => reply instanceof ReplyError);
     if (refusal !== undefined) throw sourceError(address, refusal.message);
@@ -76,7 +76,7 @@ export class Servers {
    * Requests INFO. A server that refuses the sections returns its default ones.
    * @throws BackupError
    */
-  async info(address: HostAndPort, sections: Words): Promise<InfoFields> {
+  async info(address: HostAndPort, sections: Args): Promise<InfoFields> {
     if (sections.length < 2 || !this.withoutSections.has(formatAddress(address))) {
       const [reply] = await this.pipeline(address, [['INFO', ...sections]]);
       if (!(reply instanceof ReplyError)) return infoFields(reply);
@@ -90,9 +90,9 @@ export class Servers {
    * Opens a connection for the caller alone, logs in, and lets the caller greet the server within the same time limit. If the server
    * refuses the login, the next command says so. @throws BackupError
    */
-  async openOwn<Link>(
+  async openDedicated<Link>(
     address: HostAndPort,
-    greet: (own: WireConnection) => Link | Promise<Link>,
+    greet: (dedicated: WireConnection) => Link | Promise<Link>,
   ): Promise<Link> {
     const { platform, credentials, timeoutMs } = this;
     const { password, formerPassword } = credentials;
@@ -102,7 +102,7 @@ export class Servers {
     const limit = platform.timers.after(4 * timeoutMs, () => connection.lose('it does not answer'));
     const passwords = formerPassword === undefined ? [password] : [password, formerPassword];
     try {
-      for (const login of passwords.map((word) => loginCommand(credentials, word)))
+      for (const login of passwords.map((arg) => loginCommand(credentials, arg)))
         if (login !== null && (await connection.ask(login)).type !== 'error') break;
       if (this.preferredUser !== null) await connection.ask(['AUTH', this.preferredUser, password ?? '']);
       return await greet(connection);

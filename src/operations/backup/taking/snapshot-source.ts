@@ -6,18 +6,18 @@ import { joinShards, type DatasetIdentity } from '../../../replication/dataset/i
 import { labelInInfo, positionInStream } from '../../../replication/dataset/info-fields.js';
 import { writeSnapshot } from '../format/snapshots.js';
 import type { SnapshotFile } from '../format/types.js';
-import type { Place } from '../place.js';
+import type { BackupLocation } from '../backup-location.js';
 import { beginDownload, type Download } from './download.js';
-import { answersOf } from './masters.js';
+import { successesOf } from './masters.js';
 import { currentReplica } from './replica-choice.js';
 import type { ServerState } from './server-state.js';
 import { sourceError, type Servers } from './servers.js';
 import { identityOf } from './source-identity.js';
-import { withoutSessions } from './without-sessions.js';
+import { withoutSessions } from './strip-sessions.js';
 
 const SAVE_POLL_MS = 200;
 /** The limit of snapshots to wait for, because each replica that joins may start one just before this one. */
-const MOST_EARLIER_SNAPSHOTS = 20;
+const MAX_EARLIER_SNAPSHOTS = 20;
 
 export interface ShardSnapshot extends Download {
   readonly server: string;
@@ -52,7 +52,7 @@ export async function beginShardSnapshot(
     // A master without a backlog begins a new history with its first snapshot.
     const isOther = master.backlogFrom !== null && replid !== master.replid;
     if (!isOther && (replid !== master.replid || offset >= master.offset)) {
-      const info = (await answersOf([readInfo()])).at(0);
+      const info = (await successesOf([readInfo()])).at(0);
       const expectedBytes = Number(info?.get('used_memory') ?? 0);
       const keys = info && keyCountIn(info);
       const before = identityOf([master]);
@@ -72,7 +72,7 @@ export async function beginShardSnapshot(
     }
     download.close();
     if (isOther) throw sourceError(address, 'its history changed before the snapshot began');
-    if (earlier === MOST_EARLIER_SNAPSHOTS)
+    if (earlier === MAX_EARLIER_SNAPSHOTS)
       throw sourceError(address, 'it is always busy with the snapshots of replicas');
     // The server has offered the file that it is writing for a replica, which lacks the last writes.
     do await delay(servers.platform.timers, SAVE_POLL_MS, signal);
@@ -81,8 +81,12 @@ export async function beginShardSnapshot(
 }
 
 /** Stores all keys of a snapshot, so that a stream can continue it, and ends its download. @throws BackupError */
-export async function storeWhole(place: Place, id: string, snapshot: ShardSnapshot): Promise<SnapshotFile> {
+export async function storeUnfiltered(
+  location: BackupLocation,
+  id: string,
+  snapshot: ShardSnapshot,
+): Promise<SnapshotFile> {
   const { bytes, expectedBytes, position, keys } = snapshot;
-  const writing = writeSnapshot(place, id, 'dump.rdb', withoutSessions(bytes), expectedBytes);
+  const writing = writeSnapshot(location, id, 'dump.rdb', withoutSessions(bytes), expectedBytes);
   return { ...(await writing.finally(() => snapshot.close())), position, slots: null, keys };
 }

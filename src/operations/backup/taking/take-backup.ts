@@ -3,29 +3,29 @@ import { delay } from '../../../base/platform/delay.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { ReplyError } from '../../../client/reply.js';
 import { RdbError } from '../../../data/rdb/errors.js';
-import { isSameGroup } from '../../../replication/dataset/comparison.js';
+import { isSameGroup } from '../../../replication/dataset/dataset-comparison.js';
 import { joinShards, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { SlotSet } from '../../../cluster/view/slots.js';
-import { hasCode, PlaceFull } from '../errors.js';
-import { deleteExpired, removeUnfinished, versionsWarning } from '../following/upkeep.js';
-import { encodeAccess } from '../format/access.js';
+import { hasCode, LocationFull } from '../errors.js';
+import { deleteExpired, removeUnfinished, versionsWarning } from '../following/maintenance.js';
+import { encodeAccess } from '../format/users-and-settings.js';
 import { archiveClock } from '../format/archive-clock.js';
 import { openArchive, readCatalog, type Catalog } from '../format/catalog.js';
 import { Histories } from '../format/histories.js';
-import { idOf, snapshotName } from '../format/names.js';
+import { idOf, snapshotName } from '../format/object-names.js';
 import { MARKER_KEY } from '../format/restore-marker.js';
 import { writeManifest, writeSnapshot } from '../format/snapshots.js';
 import type { Manifest, SnapshotFile } from '../format/types.js';
 import { emptyText, suddenlyEmpty, unownedSlotsText } from '../listing/overview.js';
-import { claimPlace, foreignPlace, originOf, type Claimant } from '../ownership.js';
-import { readWhole, type Place } from '../place.js';
+import { claimLocation, foreignLocationError, originOf, type Claimant } from '../location-ownership.js';
+import { readAll, type BackupLocation } from '../backup-location.js';
 import { assignedSlots, settledSlots, storedRanges } from '../slot-owners.js';
 import { accessRevisionOf, NOT_BACKED_UP, readGroupAccess } from './group-access.js';
-import { answersOf, type Masters } from './masters.js';
+import { successesOf, type Masters } from './masters.js';
 import { isNode, readNode, type NodeState, type ServerState } from './server-state.js';
 import { sourceError } from './servers.js';
 import { identityOf } from './source-identity.js';
-import { beginShardSnapshot, storeWhole, type ShardSnapshot } from './snapshot-source.js';
+import { beginShardSnapshot, storeUnfiltered, type ShardSnapshot } from './snapshot-source.js';
 
 /** After a failure of a source the backup begins again. The pauses give a failover time. */
 const RETRY_DELAYS_MS = [500, 2000, 5000, 10_000];
@@ -37,7 +37,7 @@ export interface BackupListener {
   onWarning(text: string): void;
 }
 
-export interface TakenBackup {
+export interface BackupResult {
   readonly manifest: Manifest;
   /** The addresses of the servers that have sent snapshots. */
   readonly servers: readonly string[];
@@ -54,59 +54,60 @@ export async function takeBackup(
   keepMs: number | null,
   listener: BackupListener,
   signal: AbortSignal,
-): Promise<TakenBackup> {
-  const { machine, masters, place, takesOver } = claimant;
+): Promise<BackupResult> {
+  const { machine, masters, location, takesOver } = claimant;
   const warn = (error: unknown): null => {
     if (!hasCode(error, 'PLACE')) throw error;
     listener.onWarning(error.message);
     return null;
   };
   await masters.read();
-  const identity = await openArchive(machine, place, masters.description);
+  const identity = await openArchive(machine, location, masters.description);
   // Credentials that may write but not list are enough for a backup.
-  const catalog = (await readCatalog(place).catch(warn)) ?? {
+  const catalog = (await readCatalog(location).catch(warn)) ?? {
     ...identity,
     manifests: [],
     summaries: [],
     indexCount: 0,
     problems: [],
   };
-  const { system, identity: claimed, warning } = await claimPlace(claimant, catalog, false, signal);
+  const { system, identity: claimed, warning } = await claimLocation(claimant, catalog, false, signal);
   if (warning !== null) listener.onWarning(warning);
   const clock = archiveClock(machine.clock, catalog);
   const { timers, random } = machine;
   const tidy = async (contents: Catalog, abandonedMs?: number): Promise<number> => {
-    const { snapshots, refusal } = await deleteExpired(place, contents, {
+    const { snapshots, refusal } = await deleteExpired(location, contents, {
       system,
       keepMs,
       nowMs: machine.clock.nowMs(),
       abandonedMs,
     });
-    for (const text of [refusal, versionsWarning(place)]) if (text !== null) listener.onWarning(text);
+    for (const text of [refusal, versionsWarning(location)]) if (text !== null) listener.onWarning(text);
     return snapshots;
   };
-  await removeUnfinished(place, machine.clock.nowMs()).catch(warn);
+  await removeUnfinished(location, machine.clock.nowMs()).catch(warn);
   const tried = new Set<string>();
   let deletedCount: number | null = null;
   for (let failures = 0; ; failures++) {
-    const attempt = new Attempt({ clock, timers, random }, masters, place, listener, tried);
+    const attempt = new Attempt({ clock, timers, random }, masters, location, listener, tried);
     try {
       const states = await masters.read();
       if (isSameGroup(identityOf(states), claimed) === false)
-        throw foreignPlace(place, 'the source has become another dataset during the backup');
+        throw foreignLocationError(location, 'the source has become another dataset during the backup');
       refuseOlderData(catalog, states);
       const member = states.find(accessRevisionOf);
-      const found = member && (await readGroupAccess(masters.servers, place.hash, member.address));
+      const found = member && (await readGroupAccess(masters.servers, location.hash, member.address));
       if (typeof found === 'string') listener.onWarning(`${NOT_BACKED_UP}: ${found}`);
-      const { manifest: taken, servers } = await attempt.run(states, signal);
-      const access = typeof found === 'object' ? await encodeAccess(place, taken.id, found) : undefined;
+      const { manifest: copiedSlots, servers } = await attempt.run(states, signal);
+      const access =
+        typeof found === 'object' ? await encodeAccess(location, copiedSlots.id, found) : undefined;
       const manifest = {
-        ...taken,
+        ...copiedSlots,
         access,
         origin: { ...originOf(masters, states, system, keepMs), isTakeOver: takesOver },
       };
-      await writeManifest(place, identity.archive, manifest);
-      await expectFiles(place, manifest);
+      await writeManifest(location, identity.archive, manifest);
+      await expectFiles(location, manifest);
       const manifests = [...catalog.manifests, manifest];
       if (suddenlyEmpty(manifests).includes(manifest))
         listener.onWarning(`This backup is ${emptyText(manifest)}, and the one before it is not.`);
@@ -116,7 +117,7 @@ export async function takeBackup(
       return { manifest, servers, deletedCount: (deletedCount ?? 0) + (expired ?? 0) };
     } catch (error) {
       if (signal.aborted) throw error;
-      if (error instanceof PlaceFull && deletedCount === null) {
+      if (error instanceof LocationFull && deletedCount === null) {
         listener.onWarning(
           `${error.message}; deleting what has expired or was left unfinished, and trying again`,
         );
@@ -138,8 +139,8 @@ function refuseOlderData(catalog: Catalog, states: readonly ServerState[]): void
 }
 
 /** Checks that the files still exist, because another process that found the location full may have deleted them as abandoned. */
-async function expectFiles(place: Place, { id, files }: Manifest): Promise<void> {
-  for (const { name } of files) await readWhole(place, snapshotName(id, name), { start: 0, length: 1 });
+async function expectFiles(location: BackupLocation, { id, files }: Manifest): Promise<void> {
+  for (const { name } of files) await readAll(location, snapshotName(id, name), { start: 0, length: 1 });
 }
 
 class Attempt {
@@ -148,7 +149,7 @@ class Attempt {
   private readonly servers: string[] = [];
   private readonly identities: DatasetIdentity[] = [];
   /** The slots that a snapshot has completely. */
-  private readonly taken = new SlotSet();
+  private readonly copiedSlots = new SlotSet();
   private readonly abort = new AbortController();
   private atMs = 0;
   private receivedBytes = 0;
@@ -156,15 +157,18 @@ class Attempt {
   constructor(
     private readonly machine: Claimant['machine'],
     private readonly masters: Masters,
-    private readonly place: Place,
+    private readonly location: BackupLocation,
     private readonly listener: BackupListener,
     private readonly tried: Set<string>,
   ) {
     this.id = idOf(machine.clock.nowMs(), machine.random.hex(8));
   }
 
-  async run(states: readonly ServerState[], signal: AbortSignal): Promise<Omit<TakenBackup, 'deletedCount'>> {
-    const { id, files, place } = this;
+  async run(
+    states: readonly ServerState[],
+    signal: AbortSignal,
+  ): Promise<Omit<BackupResult, 'deletedCount'>> {
+    const { id, files, location } = this;
     const stop = (): void => this.abort.abort();
     signal.addEventListener('abort', stop);
     if (signal.aborted) stop();
@@ -190,7 +194,7 @@ class Attempt {
       stop();
       await Promise.allSettled(copies);
       // Retention deletes any files that remain, because they have no manifest.
-      await Promise.allSettled(files.map(({ name }) => place.remove(snapshotName(id, name))));
+      await Promise.allSettled(files.map(({ name }) => location.remove(snapshotName(id, name))));
       throw error;
     } finally {
       signal.removeEventListener('abort', stop);
@@ -205,7 +209,7 @@ class Attempt {
     const owner = shards.find((shard) => settledSlots(shard).has(keySlot(MARKER_KEY)));
     if (owner === undefined) return false;
     // A backup's user is permitted PEXPIRETIME, but not necessarily EXISTS. Only a missing key gives -2.
-    const replies = await answersOf([
+    const replies = await successesOf([
       this.masters.servers.pipeline(owner.address, [['PEXPIRETIME', MARKER_KEY]]),
     ]);
     const expiry = replies.at(0)?.[0];
@@ -215,7 +219,7 @@ class Attempt {
   }
 
   private async copyServer(master: ServerState): Promise<void> {
-    this.files.push(await storeWhole(this.place, this.id, await this.begin(master)));
+    this.files.push(await storeUnfiltered(this.location, this.id, await this.begin(master)));
   }
 
   /**
@@ -223,7 +227,7 @@ class Attempt {
    * snapshot's offset.
    */
   private async copyShard(master: NodeState, name: string): Promise<void> {
-    const { rewritten } = await import('../rewriting.js');
+    const { rewritten } = await import('../snapshot-rewriting.js');
     const beginning = this.begin(master);
     const [begun, watched] = await Promise.allSettled([beginning, this.watchSlots(master, beginning)]);
     if (begun.status === 'rejected') throw begun.reason;
@@ -238,8 +242,8 @@ class Attempt {
         .slice(0, -1)
         .findLastIndex((state) => state.replid !== replid || state.offset <= offset);
       const settled = states.slice(from).map(settledSlots);
-      const slots = settled.reduce((common, each) => common.intersection(each)).difference(this.taken);
-      this.taken.addAll(slots);
+      const slots = settled.reduce((common, each) => common.intersection(each)).difference(this.copiedSlots);
+      this.copiedSlots.addAll(slots);
       let keys = 0;
       // A node may also have keys of slots that arrive or have left.
       const bytes = rewritten(snapshot.bytes, {
@@ -253,7 +257,7 @@ class Attempt {
             `${snapshot.server}: the data of module ${module} that belong to no key are left out`,
           ),
       });
-      const file = await writeSnapshot(this.place, this.id, name, bytes, snapshot.expectedBytes);
+      const file = await writeSnapshot(this.location, this.id, name, bytes, snapshot.expectedBytes);
       this.files.push({ ...file, position: null, slots: storedRanges(slots), keys });
     } catch (error) {
       throw error instanceof RdbError
@@ -278,12 +282,12 @@ class Attempt {
   }
 
   private async copyMovingSlots(assigned: SlotSet): Promise<void> {
-    const left = assigned.difference(this.taken);
+    const left = assigned.difference(this.copiedSlots);
     if (left.size === 0) return;
     const { MovingSlots } = await import('./moving-slots.js');
     let count = 0;
     const store = async (bytes: Buffer, keys: number): Promise<void> => {
-      const file = await writeSnapshot(this.place, this.id, `moving-${++count}.rdb`, [bytes]);
+      const file = await writeSnapshot(this.location, this.id, `moving-${++count}.rdb`, [bytes]);
       this.files.push({ ...file, position: null, slots: storedRanges(left), keys });
     };
     await new MovingSlots(this.masters, store, this.abort.signal).copy([...left]);

@@ -11,11 +11,7 @@ export function countedBytes(info: InfoFields): number {
  * Why the data do not fit; null if they do.
  * @param neededBytes by default the memory that the server uses now
  */
-export function memoryProblem(
-  name: string,
-  info: InfoFields,
-  neededBytes = countedBytes(info),
-): string | null {
+export function memoryError(name: string, info: InfoFields, neededBytes = countedBytes(info)): string | null {
   const limitBytes = Number(info.get('maxmemory') ?? 0);
   if (limitBytes === 0 || neededBytes <= limitBytes) return null;
   return (

@@ -2,12 +2,12 @@
 import { formatAddress } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
-import { MIGRATION_COMMAND } from '../../../instance/migration/record.js';
-import { answersOf } from '../../backup/taking/masters.js';
-import type { Words } from '../../backup/taking/servers.js';
+import { MIGRATION_COMMAND } from '../../../instance/migration/migration-record.js';
+import { successesOf } from '../../backup/taking/masters.js';
+import type { Args } from '../../backup/taking/servers.js';
 import type { MigrationContext } from '../context.js';
 import { asMigrationError } from '../errors.js';
-import type { Shards, Side } from '../side.js';
+import type { Shards, MigrationSide } from '../migration-side.js';
 import type { Inventory } from '../source/inventory.js';
 import type { ServerKeys } from '../source/key-counts.js';
 import { KeyReader } from '../source/key-reading.js';
@@ -62,9 +62,9 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
   const commands = commandUseOf(
     await Promise.all(inventory.servers.map(({ address }) => source.info(address, 'commandstats'))),
   );
-  const listOf = async (words: Words): Promise<Reply[] | null> => {
+  const listOf = async (args: Args): Promise<Reply[] | null> => {
     const replies = (
-      await Promise.all(shards.masters.map(({ address }) => source.servers.pipeline(address, [words])))
+      await Promise.all(shards.masters.map(({ address }) => source.servers.pipeline(address, [args])))
     ).flat();
     return replies.every((reply) => Array.isArray(reply)) ? replies.flat() : null;
   };
@@ -90,14 +90,17 @@ export async function readFacts(context: MigrationContext, sampleSize: number): 
   };
 }
 
-async function readSample(source: Side, size: number): Promise<Pick<Facts, 'sample' | 'isSampleComplete'>> {
+async function readSample(
+  source: MigrationSide,
+  size: number,
+): Promise<Pick<Facts, 'sample' | 'isSampleComplete'>> {
   const sample: SampledKey[] = [];
   const isSampleComplete = await KeyReader.with(source, async (reader) => {
     // The keys of a moving slot are redirected.
     if (reader.shards.openSlot !== null) return false;
     for await (const { database, keys } of reader.pages('names')) {
       if (sample.length >= size) return false;
-      for (const [index, type] of (await reader.ask(database, keys, 'TYPE')).entries())
+      for (const [index, type] of (await reader.request(database, keys, 'TYPE')).entries())
         sample.push({ database, key: keys[index], type });
     }
     return true;
@@ -109,7 +112,7 @@ async function readSample(source: Side, size: number): Promise<Pick<Facts, 'samp
 }
 
 async function readTarget(
-  target: Side,
+  target: MigrationSide,
   state: TargetState,
   commands: readonly CommandUse[],
 ): Promise<TargetFacts> {
@@ -129,7 +132,7 @@ async function readTarget(
   return {
     state,
     denials: await denialsAt(target, masters, ['PSYNC', 'REPLCONF', ...READS]),
-    outdatedReplicas: (await answersOf(outdated)).flat(),
+    outdatedReplicas: (await successesOf(outdated)).flat(),
     infos: await Promise.all(masters.map(({ address }) => target.info(address))),
     databases: isCluster ? 1 : Number(fieldsOf(config)?.get('databases')),
     unknownCommands: names.filter((_, index) => Array.isArray(known) && known[index] === null),

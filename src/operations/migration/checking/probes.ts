@@ -2,15 +2,15 @@
 import type { HostAndPort } from '../../../client/address.js';
 import type { InfoFields } from '../../../client/info.js';
 import type { WireConnection } from '../../../client/wire/wire-connection.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 import { printable } from '../../../client/reply-text.js';
-import type { Side } from '../side.js';
+import type { MigrationSide } from '../migration-side.js';
 import { isOldRedis } from '../source/old-redis.js';
 
 const KEY = 'vedette:probe';
 
 /** The probes that are executed. Each is harmless, because it only reads or has an invalid argument. */
-const SENT = {
+const DIRECT_PROBES = {
   PSYNC: ['PSYNC', '?', 'probe'],
   REPLCONF: ['REPLCONF', 'capa', 'eof'],
   'CONFIG GET': ['CONFIG', 'GET', 'min-replicas-to-write'],
@@ -23,10 +23,10 @@ const SENT = {
   EVAL: ['EVAL', 'return', '-1'],
   MULTI: ['MULTI'],
   EXEC: ['EXEC'],
-} as const satisfies Record<string, Words>;
+} as const satisfies Record<string, Args>;
 
 /** Harmless probes that are only queued if possible, because a server allocates statistics for each command that it runs. */
-const SPARED = {
+const PREFERABLY_QUEUED_PROBES = {
   SELECT: ['SELECT', '?'],
   EVAL_RO: ['EVAL_RO', 'return', '-1'],
   FLUSHDB: ['FLUSHDB', '?'],
@@ -40,10 +40,10 @@ const SPARED = {
   'FUNCTION RESTORE': ['FUNCTION', 'RESTORE', '', '?'],
   'CLIENT LIST': ['CLIENT', 'LIST', '?'],
   'CLIENT UNBLOCK': ['CLIENT', 'UNBLOCK', '?'],
-} as const satisfies Record<string, Words>;
+} as const satisfies Record<string, Args>;
 
 /** The probes that must only be queued, which is when a server checks a command. Their transaction is never executed. */
-const QUEUED = {
+const QUEUED_PROBES = {
   'CONFIG REWRITE': ['CONFIG', 'REWRITE'],
   UNLINK: ['UNLINK', KEY],
   RPUSH: ['RPUSH', KEY, ''],
@@ -61,13 +61,14 @@ const QUEUED = {
   ZSCAN: ['ZSCAN', KEY, '0'],
   HSCAN: ['HSCAN', KEY, '0'],
   XRANGE: ['XRANGE', KEY, '-', '+'],
-} as const satisfies Record<string, Words>;
+} as const satisfies Record<string, Args>;
 
 export const DENIAL =
   /\bNOPERM|unknown (sub)?command|not (allowed|supported|permitted|available)|unsupported|disabled|restricted/i;
 const CLOSED = 'not supported: it closes the connection';
 
-export type Probe = keyof typeof SENT | keyof typeof SPARED | keyof typeof QUEUED;
+export type Probe =
+  keyof typeof DIRECT_PROBES | keyof typeof PREFERABLY_QUEUED_PROBES | keyof typeof QUEUED_PROBES;
 export type Denials = ReadonlyMap<Probe, string>;
 
 interface ProbedServer {
@@ -77,10 +78,12 @@ interface ProbedServer {
 
 const SINCE_REDIS_7: readonly Probe[] = ['EVAL_RO', 'FUNCTION LIST', 'FUNCTION RESTORE', 'HPEXPIREAT'];
 /** Errors that the probe itself causes, and that are no refusal. */
-const NO_DENIAL = /inside a transaction|^ERR Unsupported CONFIG parameter/;
+const PROBE_ARTIFACTS = /inside a transaction|^ERR Unsupported CONFIG parameter/;
 const CHANGING_CONNECTION: readonly Probe[] = ['PSYNC', 'REPLCONF', 'MULTI'];
 
-export const PROBES = [SENT, SPARED, QUEUED].flatMap((table) => Object.keys(table)) as readonly Probe[];
+export const PROBES = [DIRECT_PROBES, PREFERABLY_QUEUED_PROBES, QUEUED_PROBES].flatMap((table) =>
+  Object.keys(table),
+) as readonly Probe[];
 /** The commands for reading keys. */
 export const READS: readonly Probe[] = ['SCAN', 'PTTL', 'EXISTS', 'TYPE'];
 /** The commands with which a rollback writes into a fenced source. */
@@ -89,7 +92,7 @@ export const KEY_WRITES: readonly Probe[] = ['SET', 'MSET', 'RESTORE'];
 
 /** The reason for each command that any of the servers refuses. */
 export async function denialsAt(
-  side: Side,
+  side: MigrationSide,
   servers: readonly ProbedServer[],
   probes = PROBES,
 ): Promise<Denials> {
@@ -104,7 +107,7 @@ export function describeDenials(denials: Denials, probes: readonly Probe[]): str
 }
 
 async function probeServer(
-  { servers }: Side,
+  { servers }: MigrationSide,
   { address, info }: ProbedServer,
   wanted: readonly Probe[],
 ): Promise<[Probe, string][]> {
@@ -112,15 +115,15 @@ async function probeServer(
   const denials: [Probe, string][] = [];
   /** Resolves to false if the server refuses the transaction, without which queued commands would run. */
   const probeAll = async (table: object, isQueued: boolean): Promise<boolean> => {
-    const left = (Object.entries(table) as [Probe, Words][]).filter(([probe]) => probes.includes(probe));
+    const left = (Object.entries(table) as [Probe, Args][]).filter(([probe]) => probes.includes(probe));
     const useConnection = async (connection: WireConnection): Promise<boolean> => {
       if (isQueued && (await errorOf(connection, ['MULTI'])) !== '') return false;
       while (left.length > 0) {
-        const [[probe, words]] = left.splice(0, 1);
-        const error = await errorOf(connection, words);
+        const [[probe, args]] = left.splice(0, 1);
+        const error = await errorOf(connection, args);
         // Providers word their refusals differently, whereas a server that has PSYNC objects to the offset.
         const isDenied = DENIAL.test(error) || (probe === 'PSYNC' && /^ERR (?!.*integer)/.test(error));
-        if (isDenied && !NO_DENIAL.test(error))
+        if (isDenied && !PROBE_ARTIFACTS.test(error))
           denials.push([probe, printable(error.replace(/, with args.*/, ''))]);
         if (error === CLOSED || CHANGING_CONNECTION.includes(probe)) break;
       }
@@ -128,19 +131,26 @@ async function probeServer(
     };
     let isPossible = true;
     while (isPossible && left.length > 0)
-      isPossible = await servers.openOwn(address, (own) => useConnection(own).finally(() => own.close()));
+      isPossible = await servers.openDedicated(address, (own) =>
+        useConnection(own).finally(() => own.close()),
+      );
     return isPossible;
   };
   // Redis 5 and 6 would answer an invalid PSYNC with a snapshot.
-  const { PSYNC, ...others } = SENT;
-  await probeAll(isOldRedis(info) ? others : SENT, false);
-  if (!(await probeAll({ ...SPARED, ...QUEUED, ...(isOldRedis(info) ? { PSYNC } : {}) }, true)))
-    await probeAll(SPARED, false);
+  const { PSYNC, ...others } = DIRECT_PROBES;
+  await probeAll(isOldRedis(info) ? others : DIRECT_PROBES, false);
+  if (
+    !(await probeAll(
+      { ...PREFERABLY_QUEUED_PROBES, ...QUEUED_PROBES, ...(isOldRedis(info) ? { PSYNC } : {}) },
+      true,
+    ))
+  )
+    await probeAll(PREFERABLY_QUEUED_PROBES, false);
   return denials;
 }
 
-function errorOf(connection: WireConnection, words: Words): Promise<string> {
-  return connection.ask(words).then(
+function errorOf(connection: WireConnection, args: Args): Promise<string> {
+  return connection.ask(args).then(
     (reply) => (reply.type === 'error' ? reply.text : ''),
     () => CLOSED,
   );

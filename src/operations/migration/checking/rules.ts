@@ -3,7 +3,7 @@ import { quoteBytes } from '../../../base/resp/ascii.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress } from '../../../client/address.js';
 import { fieldsOf } from '../../../client/reply.js';
-import { refusesClients } from '../../../instance/migration/record.js';
+import { refusesClients } from '../../../instance/migration/migration-record.js';
 import { UNKNOWN_REPLID } from '../../backup/taking/server-state.js';
 import { counted, formatBytes, formatDuration, listed } from '../../../base/text/format.js';
 import { printable } from '../../../client/reply-text.js';
@@ -12,9 +12,9 @@ import { describeLackOfRoom } from '../source/eviction-watch.js';
 import { hasForeignFence, isFenced } from '../source/fence.js';
 import { describeProblems, type SourceServer } from '../source/inventory.js';
 import { isOldRedis } from '../source/old-redis.js';
-import { wholeReplyBytes } from '../source/value-reader.js';
+import { maxUnsplitReplyBytes } from '../source/value-reader.js';
 import { describeKey } from '../verifying/differences.js';
-import { countedBytes, memoryProblem } from './capacity.js';
+import { countedBytes, memoryError } from './capacity.js';
 import type { Facts } from './facts.js';
 import { describeDenials, FENCED_WRITES, KEY_WRITES, PROBES, READS, type Probe } from './probes.js';
 
@@ -114,8 +114,7 @@ const sourceState: Rule = function* ({ inventory, infos, gap, target }) {
       'An earlier cutover has fenced the source, so its target may have later writes.',
     );
   if (unreachable.length > 0) yield warning(`A cutover cannot fence ${describeProblems(unreachable)}.`);
-  for (const text of [gap, new Census(inventory).openSlotProblem(), ...remarks])
-    if (text) yield warning(text);
+  for (const text of [gap, new Census(inventory).openSlotError(), ...remarks]) if (text) yield warning(text);
   const writable = servers.filter(({ info }) => info.get('slave_read_only') === '0').map(({ name }) => name);
   if (writable.length > 0)
     yield warning(`${listed(writable)} is a writable replica. Its own writes are neither copied nor fenced.`);
@@ -134,12 +133,12 @@ const memory: Rule = function* (facts) {
     const name = formatAddress(state.shards.masters[shard].address);
     const neededBytes =
       (dataBytes * state.shards.indexBySlot.filter((index) => index === shard).length) / SLOT_COUNT;
-    const problem = memoryProblem(name, info, neededBytes);
-    if (problem !== null)
+    const error = memoryError(name, info, neededBytes);
+    if (error !== null)
       yield finding(
-        memoryProblem(name, info, neededBytes / CERTAIN_EXCESS) === null ? 'warning' : 'blocker',
+        memoryError(name, info, neededBytes / CERTAIN_EXCESS) === null ? 'warning' : 'blocker',
         'memory',
-        problem,
+        error,
       );
     else if (neededBytes > (Number(info.get('total_system_memory')) || Infinity))
       yield finding('warning', 'memory', `The data may exceed the memory of the machine of ${name}.`);
@@ -183,7 +182,7 @@ const commandUse: Rule = function* ({ commands, infos, target }) {
   if (names.length > 0)
     yield finding('warning', 'commands', `Clients use commands that Vedette lacks: ${names.join(', ')}.`);
   const uptimeMs = infos.reduce(
-    (least, info) => Math.min(least, 1000 * Number(info.get('uptime_in_seconds'))),
+    (min, info) => Math.min(min, 1000 * Number(info.get('uptime_in_seconds'))),
     Infinity,
   );
   const period = Number.isNaN(uptimeMs)
@@ -242,11 +241,9 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   const cannotFollow =
     'It cannot be followed. Stop its writers, and use `vedette migrate copy --writers-stopped`.';
   const hasNoStream = shards.masters.some(({ replid }) => replid === UNKNOWN_REPLID);
-  const [obstacle = hasNoStream ? `The source shows no replication id. ${cannotFollow}` : null] = refusals(
-    ['PSYNC', 'REPLCONF'],
-    cannotFollow,
-  );
-  if (obstacle !== null) yield finding('blocker', 'psync', obstacle);
+  const [fenceBlocker = hasNoStream ? `The source shows no replication id. ${cannotFollow}` : null] =
+    refusals(['PSYNC', 'REPLCONF'], cannotFollow);
+  if (fenceBlocker !== null) yield finding('blocker', 'psync', fenceBlocker);
   const isFenceable = !denials.has('CONFIG GET') && !denials.has('CONFIG SET');
   const flushes: readonly Probe[] =
     denials.has('FLUSHDB') && denials.has('FLUSHALL') ? ['FLUSHDB', 'FLUSHALL'] : [];
@@ -254,7 +251,7 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   const texts = [
     ...refusals(['CONFIG GET', 'CONFIG SET'], 'It cannot be fenced, so the cutover needs --writers-stopped.'),
     ...refusals(
-      isFenceable && !inventory.servers[0].isServed ? ['CONFIG REWRITE'] : [],
+      isFenceable && !inventory.servers[0].isManaged ? ['CONFIG REWRITE'] : [],
       'A restart removes the fence, so the cutover needs --allow-weak-fence.',
     ),
     ...(isFenceable ? inventory.servers.flatMap(weaknessesOfFence) : []),
@@ -273,10 +270,10 @@ const permissions: Rule = function* ({ denials, inventory, target, shards }) {
   for (const text of texts) yield finding('warning', 'permissions', text);
 };
 
-function weaknessesOfFence({ name, info, users, isServed }: SourceServer): string[] {
+function weaknessesOfFence({ name, info, users, isManaged }: SourceServer): string[] {
   const open = isOldRedis(info) ? 'reads, or the writes of scripts' : 'reads';
   return [
-    ...(info.get('config_file') === '' && !isServed
+    ...(info.get('config_file') === '' && !isManaged
       ? [
           `${name} has no configuration file. A restart removes the fence, so the cutover needs --allow-weak-fence.`,
         ]
@@ -318,7 +315,7 @@ const unmeasuredValues: Rule = function* ({ inventory, shards, denials }) {
   for (const { name, info } of inventory.servers.slice(0, shards.masters.length)) {
     const [limitBytes, usedBytes] = [Number(info.get('maxmemory')), countedBytes(info)];
     const evicts = limitBytes > 0 && info.get('maxmemory_policy') !== 'noeviction';
-    const maxBytes = wholeReplyBytes(limitBytes - usedBytes);
+    const maxBytes = maxUnsplitReplyBytes(limitBytes - usedBytes);
     if (evicts && usedBytes > maxBytes)
       yield finding(
         'warning',

@@ -5,9 +5,9 @@ import { RdbError } from '../../../data/rdb/errors.js';
 import type { Conversion } from '../../../engine/persistence/rdb/conversion.js';
 import { EntryScanner } from '../../../engine/persistence/rdb/entry-scanner.js';
 import { KeyEncoder, type CommandOutput } from '../../backup/restoring/key-sender.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 import { MigrationError } from '../errors.js';
-import type { Shards } from '../side.js';
+import type { Shards } from '../migration-side.js';
 
 /** The size of a batch, which is limited because a server blocks while it applies one. */
 export const BATCH_BYTES = 128 * 1024;
@@ -22,8 +22,8 @@ export class Batch implements CommandOutput {
   readonly output = new CommandWriter();
   commandCount = 0;
 
-  send(words: Words): void {
-    this.output.words(words);
+  send(args: Args): void {
+    this.output.words(args);
   }
 
   /** Sends the commands in batches of a moderate size, so they are not applied atomically. */

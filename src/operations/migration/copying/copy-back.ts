@@ -10,11 +10,11 @@ import { versionsByName } from '../../backup/restoring/target-checks.js';
 import type { TargetLink } from '../../backup/restoring/target-link.js';
 import { beginDownload } from '../../backup/taking/download.js';
 import type { ServerState } from '../../backup/taking/server-state.js';
-import type { Words } from '../../backup/taking/servers.js';
-import type { FlushCommand } from '../checking/rehearsal.js';
+import type { Args } from '../../backup/taking/servers.js';
+import type { FlushCommand } from '../checking/rollback-dry-run.js';
 import type { MigrationContext } from '../context.js';
 import { refuse } from '../errors.js';
-import type { Side } from '../side.js';
+import type { MigrationSide } from '../migration-side.js';
 import { FencedWriter } from '../source/fenced-writer.js';
 import { keysAt } from '../source/key-counts.js';
 import { releaseOf } from '../source/old-redis.js';
@@ -26,7 +26,7 @@ import { ownerTest } from './shard-copier.js';
 export function copyBack(
   { platform, source, target, onEvent }: MigrationContext,
   state: TargetState,
-  fence: readonly Words[] | null,
+  fence: readonly Args[] | null,
   flush: FlushCommand,
 ): Promise<void> {
   return withMasters(source, async (masters) => {
@@ -63,7 +63,7 @@ export function copyBack(
 }
 
 /** The largest payload that the source accepts in a batch. A larger collection is sent as commands. */
-export async function maxPayloadBytesOf(source: Side): Promise<number> {
+export async function maxPayloadBytesOf(source: MigrationSide): Promise<number> {
   let limitBytes = Infinity;
   for (const { address, info } of (await source.shards()).masters) {
     if (!isCurrent(info)) return 0;
@@ -87,14 +87,17 @@ async function emptying(link: TargetLink, flush: FlushCommand): Promise<Buffer> 
   ]);
 }
 
-export async function withMasters(side: Side, use: (masters: Masters) => Promise<void>): Promise<void> {
+export async function withMasters(
+  side: MigrationSide,
+  use: (masters: Masters) => Promise<void>,
+): Promise<void> {
   const seeds = (await side.shards()).masters.map(({ address }) => address);
   const masters = await Masters.open(side.finder, { ...side.access, seeds });
   for (const { link } of masters.all) link.keepAlive(side.platform.timers);
   await use(masters).finally(() => masters.close());
 }
 
-export async function* snapshotOf({ servers }: Side, master: ServerState): AsyncIterable<Buffer> {
+export async function* snapshotOf({ servers }: MigrationSide, master: ServerState): AsyncIterable<Buffer> {
   const download = await beginDownload(servers, master, new AbortController().signal);
   try {
     yield* download.bytes;

@@ -1,6 +1,6 @@
 /** Decides whether a full resynchronization may replace the target's data, which may be the last copy of a source that has lost its own. */
 import { formatAddress } from '../../../client/address.js';
-import { compareDatasets } from '../../../replication/dataset/comparison.js';
+import { compareDatasets } from '../../../replication/dataset/dataset-comparison.js';
 import type { DatasetIdentity } from '../../../replication/dataset/identity.js';
 import type { Position } from '../../backup/format/types.js';
 import { readServer, type ServerState } from '../../backup/taking/server-state.js';
@@ -9,10 +9,10 @@ import { countedBytes } from '../checking/capacity.js';
 import type { MigrationContext } from '../context.js';
 import { formatDataset, historyUpTo, parseDataset, readDataset } from '../datasets.js';
 import { refuse, unavailable } from '../errors.js';
-import { SourceIdentity } from '../identity.js';
+import { SourceIdentity } from '../source-identity.js';
 import { describeLoss, Losses } from '../losses.js';
-import type { Shards } from '../side.js';
-import { phaseProblem } from '../target/import-claim.js';
+import type { Shards } from '../migration-side.js';
+import { phaseBlocker } from '../target/import-claim.js';
 import { fallbackRecords } from '../target/retention.js';
 import { isCompleteCopy, type TargetState } from '../target/state.js';
 
@@ -35,8 +35,8 @@ export class CopyGuard {
   async admit(state: TargetState, shards: Shards): Promise<boolean> {
     const { phase, source, operation } = state.first;
     const isSource = await new SourceIdentity(this.context.source, state).isSource(shards);
-    const problem = phaseProblem(state, this.hasConsent);
-    if (problem !== null) refuse(problem);
+    const error = phaseBlocker(state, this.hasConsent);
+    if (error !== null) refuse(error);
     if (phase !== 'importing') return false;
     if (!isSource && operation !== undefined)
       refuse(`A cutover from another source has begun. Finish it or roll it back, with --from ${source}.`);

@@ -1,11 +1,11 @@
 /** Decides whether the source's streams can continue from the target's positions. Pure. */
 import type { Position } from '../../backup/format/types.js';
 import type { ServerState } from '../../backup/taking/server-state.js';
-import type { Shards } from '../side.js';
+import type { Shards } from '../migration-side.js';
 import type { TargetState } from '../target/state.js';
 
 /** Why a full resynchronization is needed; null if the streams can continue. */
-export function reasonForFullCopy(state: TargetState, source: Shards): string | null {
+export function reasonForFullSync(state: TargetState, source: Shards): string | null {
   if (state.failure !== undefined) return 'a write has failed';
   if (state.first.scanned !== undefined) return 'a copy by SCAN has no position in the stream';
   if (state.first.copy === undefined) return 'the last copy was incomplete';

@@ -9,7 +9,7 @@ import type { Position } from '../../backup/format/types.js';
 import { versionsByName } from '../../backup/restoring/target-checks.js';
 import { isNode, readNode } from '../../backup/taking/server-state.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
-import { openSlotAt, type Shards, type Side } from '../side.js';
+import { openSlotAt, type Shards, type MigrationSide } from '../migration-side.js';
 import { expectNoKeysWithoutSlots } from '../source/census.js';
 import type { BatchLink } from '../target/batch-link.js';
 import { formatPosition, type StreamPosition } from '../target/positions.js';
@@ -21,7 +21,7 @@ import { StreamRouter } from './stream-router.js';
 const SLOT_CHECK_INTERVAL_MS = 10;
 
 export interface Route {
-  readonly sourceSide: Side;
+  readonly sourceSide: MigrationSide;
   readonly source: Shards;
   readonly target: Shards;
   readonly links: readonly BatchLink[];

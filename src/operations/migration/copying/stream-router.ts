@@ -4,15 +4,15 @@ import { slotOfRange } from '../../../base/resp/key-slot.js';
 import { Request } from '../../../base/resp/request.js';
 import { CommandTable } from '../../../engine/server/dispatch/command-table.js';
 import type { Command } from '../../../engine/server/dispatch/command.js';
-import { describeWrite } from '../../../instance/migration/batch.js';
+import { describeWrite } from '../../../instance/migration/write-batch.js';
 import { replayedCommands } from '../../backup/restoring/stream-commands.js';
 import { MigrationError } from '../errors.js';
-import type { Shards } from '../side.js';
+import type { Shards } from '../migration-side.js';
 
 /** The commands that are not copied. A batch is atomic, so it needs no MULTI. Messages and the script cache are not data. */
 const SKIPPED: ReadonlySet<string> = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish']);
 /** The commands that can be split by key, with their arguments for each key. The source only propagates an MSETNX that has succeeded. */
-const WORDS_PER_KEY: ReadonlyMap<string, number> = new Map([
+const ARGS_PER_KEY: ReadonlyMap<string, number> = new Map([
   ['del', 1],
   ['unlink', 1],
   ['mset', 2],
@@ -110,17 +110,17 @@ export class StreamRouter {
   /** Each shard of a source cluster loads the same libraries. */
   private routeFunction(): void {
     const { request } = this;
-    const words = request.texts();
+    const args = request.texts();
     const isFlushing = request.count > 3 && request.isWord(3, 'flush');
-    if (request.isWord(1, 'load')) this.broadcast(['FUNCTION', 'LOAD', 'REPLACE', words[words.length - 1]]);
-    else if (request.isWord(1, 'restore') && !isFlushing) this.broadcast([...words.slice(0, 3), 'REPLACE']);
-    else this.broadcast(words);
+    if (request.isWord(1, 'load')) this.broadcast(['FUNCTION', 'LOAD', 'REPLACE', args[args.length - 1]]);
+    else if (request.isWord(1, 'restore') && !isFlushing) this.broadcast([...args.slice(0, 3), 'REPLACE']);
+    else this.broadcast(args);
   }
 
   private split(command: Command | undefined): void {
     const { request } = this;
     const step =
-      WORDS_PER_KEY.get(command?.name ?? '') ??
+      ARGS_PER_KEY.get(command?.name ?? '') ??
       this.stop(command, 'its keys are in different slots; give them one hash tag');
     const name = step === 1 ? request.text(0) : 'SET';
     for (let at = 1; at + step <= request.count; at += step)
@@ -130,8 +130,8 @@ export class StreamRouter {
         .copy(request, at, at + step);
   }
 
-  private broadcast(words: readonly string[]): void {
-    for (const shard of this.outputs.keys()) this.outputFor(shard, 0)?.words(words);
+  private broadcast(args: readonly string[]): void {
+    for (const shard of this.outputs.keys()) this.outputFor(shard, 0)?.words(args);
   }
 
   private copyTo(shard: number): void {

@@ -1,7 +1,7 @@
 /** Lets the server withhold a reply that is too large. A server does not evict while a script runs. */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { textOf } from '../../backup/restoring/target-link.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 
 /**
  * The script counts 48 extra bytes for each item, for its framing and its form in Lua. Since Redis 7.4 Lua's memory counts against
@@ -21,15 +21,8 @@ collectgarbage()
 return reply`;
 
 /** @param args a command that reads only `keys`, and whose reply is no integer */
-export function boundedCommand(keys: Words, words: Words, limitBytes: number, isOldRedis: boolean): Words {
-  return [
-    isOldRedis ? 'EVAL' : 'EVAL_RO',
-    SCRIPT,
-    String(keys.length),
-    ...keys,
-    String(limitBytes),
-    ...words,
-  ];
+export function boundedCommand(keys: Args, args: Args, limitBytes: number, isOldRedis: boolean): Args {
+  return [isOldRedis ? 'EVAL' : 'EVAL_RO', SCRIPT, String(keys.length), ...keys, String(limitBytes), ...args];
 }
 
 /** The size of the reply that the server has withheld. Null if this is the reply itself. */

@@ -3,11 +3,11 @@
  * view could not notice keys anywhere else.
  */
 import { formatAddress } from '../../../client/address.js';
-import { answersOf } from '../../backup/taking/masters.js';
+import { successesOf } from '../../backup/taking/masters.js';
 import { counted } from '../../../base/text/format.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
-import { openSlotAt, type Side } from '../side.js';
+import { openSlotAt, type MigrationSide } from '../migration-side.js';
 import { isMaster, type Inventory, type SourceServer } from './inventory.js';
 
 export interface KeyCounts {
@@ -30,11 +30,11 @@ export class Census {
   /** @throws MigrationError while a slot is moving */
   static async take({ source }: MigrationContext): Promise<Census> {
     const census = new Census(await source.inventory());
-    const problem = census.openSlotProblem();
-    return problem === null ? census : unavailable(problem);
+    const error = census.openSlotError();
+    return error === null ? census : unavailable(error);
   }
 
-  openSlotProblem(): string | null {
+  openSlotError(): string | null {
     const openSlot = this.masters
       .flatMap(({ address, nodes }) => nodes.map((node) => openSlotAt(address, node)))
       .find(Boolean);
@@ -55,7 +55,7 @@ export class Census {
     return describe(this).join() === describe(other).join();
   }
 
-  count(source: Side): Promise<KeyCounts> {
+  count(source: MigrationSide): Promise<KeyCounts> {
     return countKeys(source, this.masters);
   }
 
@@ -70,7 +70,7 @@ export class Census {
 }
 
 export async function countKeys(
-  side: Side,
+  side: MigrationSide,
   masters: readonly Pick<SourceServer, 'address'>[],
 ): Promise<KeyCounts> {
   const infos = await Promise.all(masters.map(({ address }) => side.info(address)));
@@ -87,13 +87,13 @@ export async function countKeys(
 
 /** Refuses masters that have keys but no slots. An abandoned move leaves its keys there, and no stream covers them. */
 export async function expectNoKeysWithoutSlots(
-  source: Side,
+  source: MigrationSide,
   { nodes }: Pick<SourceServer, 'nodes'>,
 ): Promise<void> {
   const addresses = nodes.flatMap(({ flags, slots, isConnected, address }) =>
     flags.has('master') && slots.length === 0 && isConnected ? (address ?? []) : [],
   );
-  const holders = await answersOf(
+  const holders = await successesOf(
     addresses.map(async (address) => {
       const info = await source.info(address);
       const hasKeys = info.get('role') !== 'slave' && (await source.keysAt(address, info)).total > 0;

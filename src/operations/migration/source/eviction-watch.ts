@@ -4,7 +4,7 @@ import type { InfoFields } from '../../../client/info.js';
 import { formatBytes } from '../../../base/text/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import { refuse } from '../errors.js';
-import type { Side } from '../side.js';
+import type { MigrationSide } from '../migration-side.js';
 
 /** A server that evicts all the time stays closer than this to its `maxmemory`. Connections and statistics need about as much. */
 const MIN_HEADROOM_BYTES = 1_000_000;
@@ -27,12 +27,12 @@ export function describeLackOfRoom(name: string, info: InfoFields): string | nul
  * Refuses a side that reading could make evict keys. It checks once in each step, because the step itself uses some of the room.
  * @throws MigrationError
  */
-export async function expectRoomToRead(side: Side): Promise<void> {
+export async function expectRoomToRead(side: MigrationSide): Promise<void> {
   if (side.hints.allowsEviction === true || side.hadRoom) return;
   for (const { address } of (await side.shards()).masters) {
-    const problem = describeLackOfRoom(formatAddress(address), await side.info(address));
-    if (problem !== null)
-      refuse(`${problem} Raise maxmemory there, or add --allow-eviction to accept the loss of keys.`);
+    const error = describeLackOfRoom(formatAddress(address), await side.info(address));
+    if (error !== null)
+      refuse(`${error} Raise maxmemory there, or add --allow-eviction to accept the loss of keys.`);
   }
   side.hadRoom = true;
 }

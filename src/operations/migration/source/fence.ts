@@ -4,10 +4,10 @@
  * Pure.
  */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
-import type { MigrationRecord } from '../../../instance/migration/record.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
+import type { Args } from '../../backup/taking/servers.js';
 import type { SourceServer, WriteSettings } from './inventory.js';
 import { isOldRedis, releaseOf } from './old-redis.js';
 import { hasReadFence } from './read-fence.js';
@@ -27,17 +27,17 @@ export function formerIn({ former = '' }: MigrationRecord): FormerSettings {
 }
 
 /** The commands that set the fence. The members of `vedette serve` accept only the plain fence. */
-export function fenceCommands(server: SourceServer, { id }: MigrationRecord): Words[] {
-  return settingCommands(server, [FENCE[1], server.isServed || id === undefined ? FENCE[3] : markOf(id)]);
+export function fenceCommands(server: SourceServer, { id }: MigrationRecord): Args[] {
+  return settingCommands(server, [FENCE[1], server.isManaged || id === undefined ? FENCE[3] : markOf(id)]);
 }
 
-export function unfenceCommands(server: SourceServer, former: FormerSettings): Words[] {
+export function unfenceCommands(server: SourceServer, former: FormerSettings): Args[] {
   return settingCommands(server, former[server.name] ?? Object.values(former).at(0) ?? DEFAULT_SETTINGS);
 }
 
 /** Write the present settings and users to the configuration files. */
-export function saveCommands({ isServed, hasAclFile, users }: SourceServer): Words[] {
-  return isServed ? [] : [['CONFIG', 'REWRITE'], ...(hasAclFile && users !== null ? [['ACL', 'SAVE']] : [])];
+export function saveCommands({ isManaged, hasAclFile, users }: SourceServer): Args[] {
+  return isManaged ? [] : [['CONFIG', 'REWRITE'], ...(hasAclFile && users !== null ? [['ACL', 'SAVE']] : [])];
 }
 
 /** Before Redis 7.0 a script may write although replicas are missing. Only an ACL prevents that. */
@@ -45,13 +45,13 @@ export function letsScriptsWrite(server: SourceServer): boolean {
   return isOldRedis(server.info) && !hasReadFence(server);
 }
 
-export function hasOwnFence(server: SourceServer, { id }: MigrationRecord): boolean {
+export function hasMigrationFence(server: SourceServer, { id }: MigrationRecord): boolean {
   return isFenced(server) && id !== undefined && server.settings?.[1] === markOf(id);
 }
 
 /** Whether a server has another migration's fence, on which that migration's target may depend. */
 export function hasForeignFence(server: SourceServer, record: MigrationRecord): boolean {
-  return isFenced(server) && Number(server.settings?.[1]) >= MIN_MARK && !hasOwnFence(server, record);
+  return isFenced(server) && Number(server.settings?.[1]) >= MIN_MARK && !hasMigrationFence(server, record);
 }
 
 export function isFenced({ settings }: SourceServer): boolean {
@@ -72,10 +72,10 @@ function markOf(id: string): string {
 }
 
 /** Before Redis 7.0 CONFIG SET takes one directive. */
-function settingCommands({ info }: SourceServer, [minReplicas, maxLag]: WriteSettings): Words[] {
+function settingCommands({ info }: SourceServer, [minReplicas, maxLag]: WriteSettings): Args[] {
   const pairs = [
     [FENCE[0], minReplicas],
     [FENCE[2], maxLag],
   ];
-  return (releaseOf(info) >= 7 ? [pairs.flat()] : pairs).map((words) => ['CONFIG', 'SET', ...words]);
+  return (releaseOf(info) >= 7 ? [pairs.flat()] : pairs).map((args) => ['CONFIG', 'SET', ...args]);
 }

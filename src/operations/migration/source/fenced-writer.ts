@@ -5,9 +5,9 @@
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { Request } from '../../../base/resp/request.js';
 import { FENCE } from '../../../instance/administration/harmful-values.js';
-import { describeWrite } from '../../../instance/migration/batch.js';
+import { describeWrite } from '../../../instance/migration/write-batch.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 import type { BatchSink } from '../copying/batches.js';
 import { forOldRedis } from './old-redis.js';
 
@@ -27,7 +27,7 @@ export class FencedWriter implements BatchSink {
   /** @param fence the commands that set the fence; null for a source whose writers the operator has stopped instead */
   constructor(
     private readonly link: TargetLink,
-    private readonly fence: readonly Words[] | null,
+    private readonly fence: readonly Args[] | null,
     private readonly needsOldForms: boolean,
   ) {}
 
@@ -36,7 +36,7 @@ export class FencedWriter implements BatchSink {
     const blockedCount = (await this.link.info('clients')).get('blocked_clients');
     if (blockedCount === '0') return;
     // If the server does not list its blocked clients, the verification finds what one has consumed.
-    const list = await this.link.ask(['CLIENT', 'LIST']);
+    const list = await this.link.request(['CLIENT', 'LIST']);
     if (list.type === 'error' && blockedCount !== undefined)
       throw this.link.refusal(list.text, 'CLIENT LIST');
     for (const [, id] of textOf(list).matchAll(/^id=(\d+) .* flags=\w*b/gm))
@@ -45,11 +45,11 @@ export class FencedWriter implements BatchSink {
 
   async send(batch: Buffer): Promise<void> {
     const request = new Request();
-    const commands: Words[] = [];
+    const commands: Args[] = [];
     const starts: number[] = [];
     for (let at = 0; request.locate(batch, at, batch.length); at = request.end) {
-      for (const words of this.needsOldForms ? forOldRedis(request.texts()) : [request.texts()]) {
-        commands.push(words);
+      for (const args of this.needsOldForms ? forOldRedis(request.texts()) : [request.texts()]) {
+        commands.push(args);
         starts.push(at);
       }
     }
@@ -61,23 +61,23 @@ export class FencedWriter implements BatchSink {
     throw this.link.refusal(textOf(error), describeWrite(undefined, request));
   }
 
-  private async sendPlain(commands: readonly Words[]): Promise<[number, WireReply | undefined]> {
+  private async sendPlain(commands: readonly Args[]): Promise<[number, WireReply | undefined]> {
     const selects = commands.some(([name]) => name === 'SELECT');
-    const replies = await this.link.askAll(selects ? [...commands, ['SELECT', '0']] : commands);
+    const replies = await this.link.requestAll(selects ? [...commands, ['SELECT', '0']] : commands);
     const index = replies.findIndex(({ type }) => type === 'error');
     return [index, replies[index]];
   }
 
   private async sendInScript(
-    commands: readonly Words[],
-    fence: readonly Words[],
+    commands: readonly Args[],
+    fence: readonly Args[],
   ): Promise<[number, WireReply | undefined]> {
     const { link } = this;
     // If MULTI were refused, the next command would open the server.
     await link.call('MULTI');
-    const replies = await link.askAll([
+    const replies = await link.requestAll([
       ['CONFIG', 'SET', FENCE[0], '0'],
-      ['EVAL', SCRIPT, '0'].concat(commands.flatMap((words) => [String(words.length)].concat(words))),
+      ['EVAL', SCRIPT, '0'].concat(commands.flatMap((args) => [String(args.length)].concat(args))),
       ...fence,
       ['EXEC'],
     ]);

@@ -74,14 +74,14 @@ export class FunctionTransfer {
     const { source } = this.context;
     if (!this.isNeeded) return null;
     const payload = encodeFunctionsPayload([...(this.wanted?.values() ?? [])]).latin1Slice();
-    let problem: string | null = null;
+    let error: string | null = null;
     for (const { address } of (await source.shards()).masters) {
       const [reply] = await source.servers.pipeline(address, [['FUNCTION', 'RESTORE', payload, 'FLUSH']]);
       if (!(reply instanceof ReplyError)) continue;
-      problem = `${formatAddress(address)} refuses the target's functions: ${shown(reply)}`;
-      if (!['ERR', 'NOPERM', 'OOM', 'NOREPLICAS'].includes(reply.code)) unavailable(problem);
+      error = `${formatAddress(address)} refuses the target's functions: ${shown(reply)}`;
+      if (!['ERR', 'NOPERM', 'OOM', 'NOREPLICAS'].includes(reply.code)) unavailable(error);
     }
-    return problem;
+    return error;
   }
 }
 

@@ -8,7 +8,7 @@ import { FENCE } from '../../../instance/administration/harmful-values.js';
 import type { Servers } from '../../backup/taking/servers.js';
 import { printable } from '../../../client/reply-text.js';
 import { parseUsers, type Users } from './read-fence.js';
-import { askServer, type ServerProblem } from './server-calls.js';
+import { queryServer, type ServerProblem } from './server-calls.js';
 
 /** The values of the two directives that the fence changes. */
 export type WriteSettings = readonly [minReplicas: string, maxLagSeconds: string];
@@ -28,7 +28,7 @@ export interface SourceServer {
   /** The server's view of the cluster; empty outside a cluster. */
   readonly nodes: readonly NodeView[];
   /** Whether a member of `vedette serve` manages the server. A master's settings then reach all members, and survive restarts. */
-  readonly isServed: boolean;
+  readonly isManaged: boolean;
 }
 
 export interface Inventory {
@@ -40,7 +40,7 @@ export interface Inventory {
   readonly remarks: readonly string[];
 }
 
-export interface Leads {
+export interface AddressHints {
   /** Servers that no master may list, such as disconnected replicas that a sentinel knows. */
   readonly listed?: readonly HostAndPort[];
   /** Addresses that may no longer belong to the source. */
@@ -66,20 +66,20 @@ const UNRELATED = 'the server at this address has no data of the source';
 export async function takeInventory(
   connector: Servers,
   masters: readonly HostAndPort[],
-  { listed = [], remembered = [], failed = [] }: Leads = {},
+  { listed = [], remembered = [], failed = [] }: AddressHints = {},
 ): Promise<Inventory> {
   const search = new Search(connector, failed);
-  await search.ask(masters, 'master');
-  if (search.servers.at(0)?.isServed !== false)
+  await search.request(masters, 'master');
+  if (search.servers.at(0)?.isManaged !== false)
     return { servers: search.servers, unreachable: [...search.problems.values()], remarks: [] };
   for (let count = 0; count < search.servers.length;) {
     count = search.servers.length;
-    await search.ask([...listed, ...search.servers.flatMap(peersOf)], 'listed');
+    await search.request([...listed, ...search.servers.flatMap(peersOf)], 'listed');
     if (count < search.servers.length) continue;
     // In a cluster a replica's connection may come from an address that only its master can reach.
     if (search.servers[0].nodes.length === 0 || search.unaccountedCount > 0)
-      await search.ask(search.replicaEntries.filter(isValid), 'listed');
-    if (count === search.servers.length) await search.ask(remembered, 'remembered');
+      await search.request(search.replicaEntries.filter(isValid), 'listed');
+    if (count === search.servers.length) await search.request(remembered, 'remembered');
   }
   return { servers: search.servers, unreachable: search.unaccounted(listed), remarks: search.remarks };
 }
@@ -95,7 +95,7 @@ class Search {
     private readonly connector: Servers,
     private readonly failed: readonly ServerProblem[],
   ) {
-    this.problems = new Map(failed.map((problem) => [formatAddress(problem.address), problem]));
+    this.problems = new Map(failed.map((error) => [formatAddress(error.address), error]));
   }
 
   get replicaEntries(): HostAndPort[] {
@@ -107,23 +107,26 @@ class Search {
     return this.replicaEntries.length - this.servers.filter(isConnectedReplica).length;
   }
 
-  async ask(candidates: readonly HostAndPort[], standing: 'master' | 'listed' | 'remembered'): Promise<void> {
+  async request(
+    candidates: readonly HostAndPort[],
+    candidate: 'master' | 'listed' | 'remembered',
+  ): Promise<void> {
     const isNew = (name: string): boolean =>
-      !this.found.has(name) && (standing === 'master' || !this.problems.has(name));
+      !this.found.has(name) && (candidate === 'master' || !this.problems.has(name));
     const addresses = [...new Map(candidates.map((each) => [formatAddress(each), each]))].filter(([name]) =>
       isNew(name),
     );
     const replies = await Promise.all(
-      addresses.map(([, address]) => askServer(this.connector, address, QUERIES)),
+      addresses.map(([, address]) => queryServer(this.connector, address, QUERIES)),
     );
     for (const [index, [name, address]] of addresses.entries()) {
       const [info] = replies[index];
       const server = serverOf(address, replies[index]);
       const same = this.servers.find((known) => areSame(known, server));
-      const isRelated = standing === 'master' || this.servers.some((known) => areRelated(known, server));
+      const isRelated = candidate === 'master' || this.servers.some((known) => areRelated(known, server));
       const reason = info instanceof ReplyError ? printable(info.message) : isRelated ? null : UNRELATED;
-      if (reason === null && same !== undefined && standing !== 'master') this.found.set(name, same);
-      else if (standing === 'remembered') this.reconsider(server, reason);
+      if (reason === null && same !== undefined && candidate !== 'master') this.found.set(name, same);
+      else if (candidate === 'remembered') this.reconsider(server, reason);
       else if (reason === null) this.add(server);
       else this.problems.set(name, { address, reason });
     }
@@ -145,14 +148,14 @@ class Search {
     const entries = new Set(this.replicaEntries.map(formatAddress));
     for (const address of [...listed, ...this.servers.flatMap(peersOf)])
       entries.delete(formatAddress(address));
-    const others = [...this.problems].flatMap(([name, problem]) => (entries.has(name) ? [] : problem));
+    const others = [...this.problems].flatMap(([name, error]) => (entries.has(name) ? [] : error));
     const all = [
       ...this.failed,
       ...others,
       ...(unresolved.length > spareCount ? unresolved : []),
       ...this.unidentifiedNodes(),
     ];
-    return [...new Map(all.map((problem) => [formatAddress(problem.address), problem])).values()];
+    return [...new Map(all.map((error) => [formatAddress(error.address), error])).values()];
   }
 
   private unidentifiedNodes(): ServerProblem[] {
@@ -212,7 +215,7 @@ function serverOf(address: HostAndPort, replies: readonly Reply[]): SourceServer
     login: typeof login === 'string' ? login : '',
     hasAclFile: Boolean(fieldsOf(aclFile)?.get('aclfile')),
     nodes: typeof nodes === 'string' ? parseClusterNodes(nodes) : [],
-    isServed: infoFields(revision).has(REVISION_SECTION),
+    isManaged: infoFields(revision).has(REVISION_SECTION),
   };
 }
 

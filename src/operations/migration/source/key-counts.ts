@@ -31,7 +31,9 @@ export async function countDatabases(link: TargetLink): Promise<ServerKeys> {
   let selectError: string | undefined;
   for (let first = 0; selectError === undefined && first < MAX_DATABASES; first += DATABASES_PER_REQUEST) {
     const databases = Array.from({ length: DATABASES_PER_REQUEST }, (_, index) => first + index);
-    const replies = await link.askAll(databases.flatMap((each) => [['SELECT', String(each)], ['DBSIZE']]));
+    const replies = await link.requestAll(
+      databases.flatMap((each) => [['SELECT', String(each)], ['DBSIZE']]),
+    );
     for (const [index, database] of databases.entries()) {
       const [selected, size] = [replies[2 * index], replies[2 * index + 1]];
       if (selected.type === 'error' && database > 0) {
@@ -43,7 +45,7 @@ export async function countDatabases(link: TargetLink): Promise<ServerKeys> {
       if (count > 0) byDatabase.set(database, count);
     }
   }
-  await link.ask(['SELECT', '0']);
+  await link.request(['SELECT', '0']);
   if (selectError !== undefined && !/^(ERR|NOPERM) /.test(selectError))
     throw link.refusal(selectError, 'SELECT');
   // A proxy that ignores SELECT shows the same keys in every database.
@@ -57,7 +59,7 @@ export async function countDatabases(link: TargetLink): Promise<ServerKeys> {
 }
 
 async function countByScan(link: TargetLink, database: number): Promise<number> {
-  await link.ask(['SELECT', String(database)]);
+  await link.request(['SELECT', String(database)]);
   let [cursor, count] = ['0', 0];
   do {
     const [next, keys] = itemsOf(await link.call('SCAN', cursor, 'COUNT', '1000'));

@@ -2,7 +2,7 @@
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { sameAddress, type HostAndPort } from '../../../client/address.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import type { Shards, Side } from '../side.js';
+import type { Shards, MigrationSide } from '../migration-side.js';
 import { describeEvictions } from './eviction-watch.js';
 import { keysAt } from './key-counts.js';
 import { bytesOf, MAX_REPLY_BYTES, ValueReader, type DumpedKey } from './value-reader.js';
@@ -27,14 +27,14 @@ export class KeyReader {
   private constructor(
     readonly shards: Shards,
     private readonly links: readonly TargetLink[],
-    { platform, hints }: Side,
+    { platform, hints }: MigrationSide,
   ) {
     this.readers = links.map((link) => new ValueReader(link, platform.clock, hints.allowsEviction === true));
   }
 
   /** @param masters further masters to scan, if they own no slot */
   static async with<Result>(
-    side: Side,
+    side: MigrationSide,
     use: (reader: KeyReader) => Promise<Result>,
     masters: readonly { readonly address: HostAndPort }[] = [],
   ): Promise<Result> {
@@ -76,7 +76,7 @@ export class KeyReader {
 
   /** Reads the values of keys; null for a key that does not exist. */
   async dump(database: number, keys: readonly string[]): Promise<(DumpedKey | null)[]> {
-    const dumps = await this.atOwners(keys, (reader, own) => reader.read(database, own));
+    const dumps = await this.atOwners(keys, (reader, shardKeys) => reader.read(database, shardKeys));
     const bytes = dumps.reduce((sum, dump) => sum + (dump === null ? 0 : bytesOf(dump)), 1);
     this.pageKeys = Math.max(
       1,
@@ -94,12 +94,12 @@ export class KeyReader {
   }
 
   /** Sends a command for each key to its shard. Resolves to the texts of the replies. */
-  ask(database: number, keys: readonly string[], command: string): Promise<string[]> {
-    return this.atOwners(keys, async (reader, own) =>
+  request(database: number, keys: readonly string[], command: string): Promise<string[]> {
+    return this.atOwners(keys, async (reader, shardKeys) =>
       (
         await reader.call(
           database,
-          own.map((key) => [command, key]),
+          shardKeys.map((key) => [command, key]),
         )
       ).map(textOf),
     );
@@ -108,35 +108,35 @@ export class KeyReader {
   /** Whether each key exists. */
   async has(database: number, keys: readonly string[]): Promise<boolean[]> {
     if (this.shards.isCluster && database !== 0) return keys.map(() => false);
-    return (await this.ask(database, keys, 'EXISTS')).map((reply) => reply !== '0');
+    return (await this.request(database, keys, 'EXISTS')).map((reply) => reply !== '0');
   }
 
   /** For each shard, the code of its function libraries by name. Null if a server does not list them. */
   async libraries(): Promise<Map<string, string>[] | null> {
-    const lists = await Promise.all(this.links.map((link) => link.ask(['FUNCTION', 'LIST', 'WITHCODE'])));
+    const lists = await Promise.all(this.links.map((link) => link.request(['FUNCTION', 'LIST', 'WITHCODE'])));
     for (const [shard, list] of lists.entries()) {
       if (list.type !== 'error' || this.readers[shard].isOldRedis) continue;
       if (/^(ERR|NOPERM) /.test(list.text)) return null;
       throw this.links[shard].refusal(list.text, 'FUNCTION LIST');
     }
     const entryOf = (library: WireReply): [string, string] => {
-      const words = itemsOf(library).map(textOf);
-      return [words[words.indexOf('library_name') + 1], words[words.lastIndexOf('library_code') + 1]];
+      const args = itemsOf(library).map(textOf);
+      return [args[args.indexOf('library_name') + 1], args[args.lastIndexOf('library_code') + 1]];
     };
     return lists.map((list) => new Map(itemsOf(list).map(entryOf)));
   }
 
   private async atOwners<Result>(
     keys: readonly string[],
-    read: (reader: ValueReader, own: readonly string[]) => Promise<Result[]>,
+    read: (reader: ValueReader, shardKeys: readonly string[]) => Promise<Result[]>,
   ): Promise<Result[]> {
     const keysByShard = this.readers.map((): string[] => []);
-    const places = keys.map((key) => {
+    const positions = keys.map((key) => {
       const shard = this.shards.indexOf(key);
       return { shard, index: keysByShard[shard].push(key) - 1 };
     });
     const results = await Promise.all(this.readers.map((reader, shard) => read(reader, keysByShard[shard])));
-    return places.map(({ shard, index }) => results[shard][index]);
+    return positions.map(({ shard, index }) => results[shard][index]);
   }
 }
 

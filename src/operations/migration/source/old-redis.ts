@@ -2,7 +2,7 @@
 import type { InfoFields } from '../../../client/info.js';
 import { FOOTER_BYTES } from '../../../data/rdb/format.js';
 import { withFooter } from '../../../engine/persistence/rdb/dump-payload.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 
 export const MIN_MAJOR_VERSION = 5;
 const RDB_VERSION = 9;
@@ -17,12 +17,12 @@ export function isOldRedis(info: InfoFields): boolean {
 }
 
 /** A command of a rollback in the forms that Redis 5 knows. Only strings may come as payloads. */
-export function forOldRedis(words: Words): Words[] {
-  const [name, key] = words;
-  if (name === 'SET' && words[3] === 'PXAT') return [words.slice(0, 3), ['PEXPIREAT', key, words[4]]];
-  if (name === 'XSETID') return [words.slice(0, 3)];
-  if (name === 'XGROUP') return words[1] === 'CREATE' ? [words.slice(0, 5)] : [];
-  if (name !== 'RESTORE') return [words];
-  const body = Buffer.from(words[3].slice(0, -FOOTER_BYTES), 'latin1');
-  return [words.with(3, withFooter(body, RDB_VERSION).latin1Slice())];
+export function forOldRedis(args: Args): Args[] {
+  const [name, key] = args;
+  if (name === 'SET' && args[3] === 'PXAT') return [args.slice(0, 3), ['PEXPIREAT', key, args[4]]];
+  if (name === 'XSETID') return [args.slice(0, 3)];
+  if (name === 'XGROUP') return args[1] === 'CREATE' ? [args.slice(0, 5)] : [];
+  if (name !== 'RESTORE') return [args];
+  const body = Buffer.from(args[3].slice(0, -FOOTER_BYTES), 'latin1');
+  return [args.with(3, withFooter(body, RDB_VERSION).latin1Slice())];
 }

@@ -4,17 +4,17 @@
  * Each user loses those permissions, and a disabled backup user keeps the former ones. So each server has all that is needed to undo its
  * fence. The migration itself reads as the backup of its own user, which is enabled and has the same passwords.
  */
-import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import { isPasswordRule } from '../../../instance/administration/default-user.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 import type { SourceServer } from './inventory.js';
 import { isOldRedis } from './old-redis.js';
 
 export const SAVED_PREFIX = 'vedette:unfenced:';
 
 /** The rules of each user by its name, as ACL LIST has them. */
-export type Users = ReadonlyMap<string, Words>;
+export type Users = ReadonlyMap<string, Args>;
 
 /** Failovers depend on these channels. Members also publish the events of a sentinel. */
 const SYSTEM_CHANNELS = [`&${HELLO_CHANNEL}`, '&__vedette__:*', '&+*', '&-*'];
@@ -46,34 +46,34 @@ export function hasReadFence({ users, login }: SourceServer): boolean {
 }
 
 /** The commands that back up the users. They must have succeeded before {@link restrictUsers}. */
-export function saveUsers(server: SourceServer): Words[] {
+export function saveUsers(server: SourceServer): Args[] {
   return applicationUsers(server).flatMap(([name, rules]) =>
     server.users?.has(SAVED_PREFIX + name) === true ? [] : [saveUser(server, name, rules)],
   );
 }
 
-export function restrictUsers(server: SourceServer): Words[] {
+export function restrictUsers(server: SourceServer): Args[] {
   return applicationUsers(server).map(([name, rules]) => setUser(name, restrictions(server, name, rules)));
 }
 
 /** The commands that restore the users. They must have succeeded before {@link deleteSavedUsers}. */
-export function restoreUsers(server: SourceServer): Words[] {
+export function restoreUsers(server: SourceServer): Args[] {
   return applicationUsers(server)
     .filter(([name]) => server.users?.has(SAVED_PREFIX + name))
     .map(([name, rules]) => {
-      const { root, selectors } = partsOf(rules);
+      const { root, selectors } = splitRules(rules);
       const channels = root.some(isChannelRule) ? ['resetchannels', ...root.filter(isChannelRule)] : [];
       return setUser(name, [...channels, ...root.filter(isCommandRule), ...replacing(selectors)]);
     });
 }
 
-export function deleteSavedUsers({ users }: SourceServer): Words[] {
+export function deleteSavedUsers({ users }: SourceServer): Args[] {
   const names = [...(users?.keys() ?? [])].filter((name) => name.startsWith(SAVED_PREFIX));
   return names.length === 0 ? [] : [['ACL', 'DELUSER', ...names]];
 }
 
 /** Enables the backup of this step's user, which is needed if it has another user or password than the step that set the fence. */
-export function enableSavedLogin({ users, login }: SourceServer): Words[] {
+export function enableSavedLogin({ users, login }: SourceServer): Args[] {
   const [wanted, found] = [login, SAVED_PREFIX + login].map((name) => users?.get(name)?.filter(isLoginRule));
   if (wanted === undefined || found === undefined || wanted.join() === found.join()) return [];
   return [setUser(SAVED_PREFIX + login, ['resetpass', ...wanted])];
@@ -83,7 +83,7 @@ export function enableSavedLogin({ users, login }: SourceServer): Words[] {
  * Replaces a user, and keeps the fence if the server has one.
  * @param rules null deletes the user
  */
-export function replaceUser(server: SourceServer, name: string, rules: Words | null): Words[] {
+export function replaceUser(server: SourceServer, name: string, rules: Args | null): Args[] {
   if (rules === null) return [['ACL', 'DELUSER', name, SAVED_PREFIX + name]];
   if (!hasReadFence(server)) return [setUser(name, ['reset', ...rules])];
   return [
@@ -96,49 +96,49 @@ export function isChannelRule(rule: string): boolean {
   return rule.startsWith('&') || rule === 'resetchannels' || rule === 'allchannels';
 }
 
-function applicationUsers({ users, isServed }: SourceServer): [string, Words][] {
+function applicationUsers({ users, isManaged }: SourceServer): [string, Args][] {
   return [...unfencedUsers(users ?? new Map())].filter(
-    ([name]) => !isServed || !name.startsWith(OWN_USER_PREFIX),
+    ([name]) => !isManaged || !name.startsWith(INTERNAL_USER_PREFIX),
   );
 }
 
-function saveUser({ login }: SourceServer, name: string, rules: Words): Words {
+function saveUser({ login }: SourceServer, name: string, rules: Args): Args {
   return setUser(SAVED_PREFIX + name, ['reset', ...(name === login ? rules : withoutLogin(rules))]);
 }
 
-function restrictions({ info, isServed }: SourceServer, name: string, rules: Words): Words {
+function restrictions({ info, isManaged }: SourceServer, name: string, rules: Args): Args {
   // Before Redis 7.0 a script may write although replicas are missing.
   const denied = ['-@read', ...(isOldRedis(info) ? ['-eval', '-evalsha'] : [])];
-  const restrict = (granted: Words): Words => {
+  const restrict = (granted: Args): Args => {
     const kept = granted.includes('&*')
       ? SYSTEM_CHANNELS
       : granted.filter((rule) => SYSTEM_CHANNEL.test(rule));
     return [...(granted.some(isChannelRule) ? ['resetchannels', ...kept] : []), ...denied];
   };
-  const { root, selectors } = partsOf(rules);
+  const { root, selectors } = splitRules(rules);
   // The members require these permissions for their backups.
   const needed =
-    isServed && name === 'default' && info.get('cluster_enabled') === '1' ? ['+dump', '+pexpiretime'] : [];
+    isManaged && name === 'default' && info.get('cluster_enabled') === '1' ? ['+dump', '+pexpiretime'] : [];
   return [...restrict(root), ...needed, ...replacing(selectors.map((each) => [...each, ...restrict(each)]))];
 }
 
 /** ACL LIST has the selectors last, each in parentheses. */
-function partsOf(rules: Words): { root: Words; selectors: Words[] } {
+function splitRules(rules: Args): { root: Args; selectors: Args[] } {
   const [root, ...selectors] = rules.join(' ').split(' (');
   return { root: root.split(' '), selectors: selectors.map((text) => text.slice(0, -1).split(' ')) };
 }
 
-function replacing(selectors: readonly Words[]): Words {
+function replacing(selectors: readonly Args[]): Args {
   return selectors.length === 0
     ? []
     : ['clearselectors', ...selectors.map((rules) => `(${rules.join(' ')})`)];
 }
 
-function setUser(name: string, rules: Words): Words {
+function setUser(name: string, rules: Args): Args {
   return ['ACL', 'SETUSER', name, ...rules];
 }
 
-function withoutLogin(rules: Words): Words {
+function withoutLogin(rules: Args): Args {
   return rules.filter((rule) => !isLoginRule(rule));
 }
 

@@ -3,7 +3,7 @@ import type { HostAndPort } from '../../../client/address.js';
 import { ClientConnection } from '../../../client/connection.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
-import type { Servers, Words } from '../../backup/taking/servers.js';
+import type { Servers, Args } from '../../backup/taking/servers.js';
 import { printable } from '../../../client/reply-text.js';
 
 export interface ServerProblem {
@@ -12,10 +12,10 @@ export interface ServerProblem {
 }
 
 /** Sends commands on a new connection. A failed connection gives error replies. */
-export async function askServer(
+export async function queryServer(
   { platform, credentials, timeoutMs }: Servers,
   address: HostAndPort,
-  commands: readonly Words[],
+  commands: readonly Args[],
 ): Promise<Reply[]> {
   if (commands.length === 0) return [];
   const timeouts = { connectTimeoutMs: timeoutMs, callTimeoutMs: timeoutMs };
@@ -25,24 +25,24 @@ export async function askServer(
     ...credentials,
     ...timeouts,
   });
-  const ask = (words: Words): Promise<Reply> =>
+  const request = (args: Args): Promise<Reply> =>
     new Promise((resolve) =>
-      connection.ask(words, (error, reply) =>
+      connection.ask(args, (error, reply) =>
         resolve(error === null ? reply : new ReplyError(reasonOf(error))),
       ),
     );
-  return await Promise.all(commands.map(ask)).finally(() => connection.close());
+  return await Promise.all(commands.map(request)).finally(() => connection.close());
 }
 
 /** Resolves to the first error of each server. */
 export async function sendToEach<Server extends { readonly address: HostAndPort }>(
   connector: Servers,
   servers: readonly Server[],
-  commandsFor: (server: Server) => readonly Words[],
+  commandsFor: (server: Server) => readonly Args[],
 ): Promise<ServerProblem[]> {
   const problems = servers.map(async (server) => {
     const { address } = server;
-    const replies = await askServer(connector, address, commandsFor(server));
+    const replies = await queryServer(connector, address, commandsFor(server));
     const error = replies.find((reply) => reply instanceof ReplyError);
     return error === undefined ? [] : [{ address, reason: printable(error.message) }];
   });

@@ -1,6 +1,6 @@
 /** Detects from one address whether it belongs to a single server, a Sentinel group, a cluster or members of `vedette serve`. */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
@@ -10,7 +10,7 @@ import { infoFields, type InfoFields } from '../../../client/info.js';
 import { fieldsOf } from '../../../client/reply.js';
 import { HELLO_CHANNEL } from '../../../engine/server/hello-channel.js';
 import { REVISION_SECTION } from '../../../instance/administration/access-origins.js';
-import { answersOf, findMasters, type Source } from '../../backup/taking/masters.js';
+import { successesOf, findMasters, type Source } from '../../backup/taking/masters.js';
 import { modeOf } from '../../backup/taking/server-state.js';
 import { Servers } from '../../backup/taking/servers.js';
 import { asMigrationError, refuse } from '../errors.js';
@@ -27,7 +27,7 @@ export type Login = Omit<Source, 'mode' | 'seeds'>;
 export interface Detection {
   readonly platform: Platform;
   readonly login: Login;
-  readonly askMembers: (address: HostAndPort, info: InfoFields) => Promise<Topology>;
+  readonly queryMembers: (address: HostAndPort, info: InfoFields) => Promise<Topology>;
 }
 
 const topologyShape = v.object({
@@ -71,7 +71,7 @@ export async function detectTopology(detection: Detection, address: HostAndPort)
       );
       return { mode: 'cluster', seeds: [address, ...others], name: null };
     }
-    if (infoFields(revision).has(REVISION_SECTION)) return await detection.askMembers(address, info);
+    if (infoFields(revision).has(REVISION_SECTION)) return await detection.queryMembers(address, info);
     const isMonitored = Array.isArray(subscribers)
       ? subscribers[1] !== 0
       : / name=sentinel-/.test(
@@ -98,9 +98,9 @@ export async function redetect(
   if (recorded.mode === 'sentinel') {
     const sentinels = new Servers(platform, login.sentinelCredentials, login.timeoutMs);
     const pings = recorded.seeds.map((seed) => sentinels.pipeline(seed, [['PING']]).then(() => seed));
-    const answering = await Promise.any(pings).catch(() => null);
+    const responding = await Promise.any(pings).catch(() => null);
     sentinels.close();
-    if (answering !== null) return await withPeers(detection, recorded, answering);
+    if (responding !== null) return await withPeers(detection, recorded, responding);
   }
   const present = await detect().catch((error: unknown) => {
     if (asMigrationError(error).code !== 'UNAVAILABLE') throw error;
@@ -121,7 +121,7 @@ export async function sentinelsAmong(
     const [reply] = await servers.pipeline(address, [['INFO', 'server']]);
     return modeOf({ info: infoFields(reply) }) === 'sentinel' ? [address] : [];
   });
-  return (await answersOf(attempts).finally(() => servers.close())).flat();
+  return (await successesOf(attempts).finally(() => servers.close())).flat();
 }
 
 /** Credentials go only to sentinels that the operator has named or a server has confirmed. */
@@ -144,15 +144,15 @@ export async function serversAtSentinels(
     listed: await listAtSentinel(platform, group, seed, 'MASTER', 'REPLICAS'),
     peers: await listAtSentinel(platform, group, seed, 'SENTINELS'),
   }));
-  const answers = await answersOf(attempts);
-  if (answers.length === 0) await attempts[0];
-  const silent = group.seeds.filter((each) => !answers.some(({ seed }) => seed === each));
+  const responses = await successesOf(attempts);
+  if (responses.length === 0) await attempts[0];
+  const silent = group.seeds.filter((each) => !responses.some(({ seed }) => seed === each));
   // A sentinel that was given by its name is listed by its address.
-  const hasUnconfirmed = answers.some(({ peers }) => peers.length >= group.seeds.length);
+  const hasUnconfirmed = responses.some(({ peers }) => peers.length >= group.seeds.length);
   const unconfirmed = hasUnconfirmed
     ? withoutSeeds(
         group,
-        answers.flatMap(({ peers }) => peers),
+        responses.flatMap(({ peers }) => peers),
       )
     : [];
   const remarks = [
@@ -164,7 +164,7 @@ export async function serversAtSentinels(
         `The sentinel ${formatAddress(each)} is not asked, because the master does not confirm its address. If it is yours, add it to --from.`,
     ),
   ];
-  return { listed: answers.flatMap(({ listed }) => listed), remarks: [...new Set(remarks)] };
+  return { listed: responses.flatMap(({ listed }) => listed), remarks: [...new Set(remarks)] };
 }
 
 async function listAtSentinel(
@@ -215,7 +215,7 @@ async function withPeers(
     return listed.filter((peer) => hellos.some(({ address }) => sameAddress(address, peer)));
   };
   // During a failover the peers stay unconfirmed, which each inventory reports.
-  const [peers = []] = await answersOf([confirm()]).finally(() => masters.close());
+  const [peers = []] = await successesOf([confirm()]).finally(() => masters.close());
   return { ...group, seeds: [...group.seeds, ...peers] };
 }
 

@@ -1,11 +1,11 @@
 /** Gives the source the changes that the target's users have had since the cutover, so that a rollback revives no revoked login. */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import { quoteBytes } from '../../../base/resp/ascii.js';
-import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import { ReplyError } from '../../../client/reply.js';
-import { partsOf } from '../../../instance/administration/changes.js';
-import type { Words } from '../../backup/taking/servers.js';
+import { parseSubject } from '../../../instance/administration/changes.js';
+import type { Args } from '../../backup/taking/servers.js';
 import type { MigrationContext } from '../context.js';
 import { refuse, unavailable } from '../errors.js';
 import { copiedSubjects } from '../target/access-copy.js';
@@ -20,7 +20,7 @@ const digestsShape = v.array(v.strictTuple([v.string(), v.string()]));
 const DIGEST_LENGTH = 16;
 
 /** A user's new rules; null deletes the user. */
-type Change = readonly [name: string, rules: Words | null];
+type Change = readonly [name: string, rules: Args | null];
 
 export class UserRollback {
   /** @param touched the users that the target has, or may have, changed, added or deleted since the cutover */
@@ -55,7 +55,7 @@ export class UserRollback {
     const touched =
       recorded === null
         ? copiedSubjects(state.first).flatMap((subject) => {
-            const { kind, name } = partsOf(subject);
+            const { kind, name } = parseSubject(subject);
             return kind === 'user' ? name : [];
           })
         : [...new Set([...digests.keys(), ...ofTarget.keys()])].filter((name) => {
@@ -63,7 +63,7 @@ export class UserRollback {
             return rules === undefined || digests.get(name) !== digestOf(context, rules);
           });
     const plan = new UserRollback(context, servers, ofTarget, touched);
-    const copied = copiedSubjects(state.first).map((subject) => partsOf(subject).name);
+    const copied = copiedSubjects(state.first).map((subject) => parseSubject(subject).name);
     for (const server of servers) {
       const hidden = server.users === null ? touched.find((name) => copied.includes(name)) : undefined;
       if (hidden !== undefined)
@@ -121,7 +121,7 @@ export class UserRollback {
     // Redis 6.0 has no rules for channels or payloads.
     const isKept = (rule: string): boolean =>
       !rule.endsWith('sanitize-payload') && !(releaseOf(info) < 6.2 && isChannelRule(rule));
-    const describe = (rules: Words | undefined): string | undefined =>
+    const describe = (rules: Args | undefined): string | undefined =>
       rules?.filter((rule) => isKept(rule) && rule !== 'resetchannels').join(' ');
     return this.touched
       .filter((name) => describe(this.ofTarget.get(name)) !== describe(present.get(name)))
@@ -136,10 +136,12 @@ async function usersOfTarget({ target }: MigrationContext, { shards }: TargetSta
   if (!Array.isArray(lines)) return null;
   const users = parseUsers(lines);
   return new Map(
-    [...unfencedUsers(users)].filter(([name]) => name !== 'default' && !name.startsWith(OWN_USER_PREFIX)),
+    [...unfencedUsers(users)].filter(
+      ([name]) => name !== 'default' && !name.startsWith(INTERNAL_USER_PREFIX),
+    ),
   );
 }
 
-function digestOf({ platform }: MigrationContext, rules: Words): string {
+function digestOf({ platform }: MigrationContext, rules: Args): string {
   return platform.hash.sha256Hex(rules.join(' ')).slice(0, DIGEST_LENGTH);
 }

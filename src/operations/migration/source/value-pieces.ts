@@ -1,7 +1,7 @@
 /** Reads a large value in pieces, as the commands that rebuild it. Under writes the pieces stem from different times. */
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { itemsOf, textOf } from '../../backup/restoring/target-link.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 
 const FIRST_PIECE_ELEMENTS = 8;
 const MAX_PIECE_ELEMENTS = 1000;
@@ -28,11 +28,11 @@ export interface LargeValue {
   /** The average size of an element. */
   readonly elementBytes: number;
   /** Sends a request that bounds the size of its reply. */
-  ask(words: Words): Promise<WireReply>;
+  request(args: Args): Promise<WireReply>;
   /** Sends a request, but resolves to the size of the reply instead if that exceeds the budget of a server that might evict for it. */
-  askIfFits(words: Words): Promise<WireReply | number>;
+  requestIfFits(args: Args): Promise<WireReply | number>;
   /** Sends a request that cannot be split. Rejects if the server might evict keys for the reply. */
-  askWhole(words: Words): Promise<WireReply>;
+  requestUnsplit(args: Args): Promise<WireReply>;
   refusal(text: string, command: string): Error;
 }
 
@@ -60,8 +60,8 @@ class PieceReader {
     const { budgetBytes } = this.value;
     let text = '';
     for (let isLast = false; !isLast;) {
-      const words = ['GETRANGE', this.key, String(text.length), String(text.length + budgetBytes - 1)];
-      const piece = textOf(this.checked(await this.value.ask(words), 'GETRANGE'));
+      const args = ['GETRANGE', this.key, String(text.length), String(text.length + budgetBytes - 1)];
+      const piece = textOf(this.checked(await this.value.request(args), 'GETRANGE'));
       text += piece;
       isLast = piece.length < budgetBytes;
     }
@@ -99,7 +99,9 @@ class PieceReader {
       this.add('HMSET', pairs, 2);
       if (!hasFieldExpiry) continue;
       const fields = pairs.filter((_, at) => at % 2 === 0);
-      const reply = await value.ask(['HPEXPIRETIME', key, 'FIELDS', String(fields.length)].concat(fields));
+      const reply = await value.request(
+        ['HPEXPIRETIME', key, 'FIELDS', String(fields.length)].concat(fields),
+      );
       if (reply.type === 'error' && /^ERR .*(unknown command|not supported|unsupported)/i.test(reply.text))
         hasFieldExpiry = false;
       else
@@ -166,10 +168,10 @@ class PieceReader {
    */
   private async *range(
     command: string,
-    wordsFrom: (start: string) => Words,
+    argsFrom: (start: string) => Args,
   ): AsyncIterable<(readonly WireReply[])[]> {
     for (let [start, isLast] = ['-', false]; !isLast;) {
-      const entries = itemsOf(await this.piece((count) => [command, ...wordsFrom(start), String(count)])).map(
+      const entries = itemsOf(await this.piece((count) => [command, ...argsFrom(start), String(count)])).map(
         itemsOf,
       );
       isLast = entries.length < this.count;
@@ -191,14 +193,14 @@ class PieceReader {
     } while (cursor !== '0');
   }
 
-  private add(command: string, words: readonly string[], wordsPerElement: number): void {
-    this.commands.push([command, this.key].concat(words));
-    this.adapt(words, words.length / wordsPerElement);
+  private add(command: string, args: readonly string[], argsPerElement: number): void {
+    this.commands.push([command, this.key].concat(args));
+    this.adapt(args, args.length / argsPerElement);
   }
 
   /** Adapts the piece size, because the elements of the last piece may be larger than the average. */
-  private adapt(words: readonly string[], elements: number): void {
-    const bytes = words.reduce((sum, word) => sum + word.length + FRAME_BYTES, 0);
+  private adapt(args: readonly string[], elements: number): void {
+    const bytes = args.reduce((sum, arg) => sum + arg.length + FRAME_BYTES, 0);
     this.count = Math.min(2 * this.count, this.fitting(Math.max(this.value.elementBytes, bytes / elements)));
   }
 
@@ -208,18 +210,18 @@ class PieceReader {
   }
 
   /** Lowers the count until the reply fits. */
-  private async piece(wordsFor: (count: number) => Words): Promise<WireReply | undefined> {
+  private async piece(argsFor: (count: number) => Args): Promise<WireReply | undefined> {
     while (this.count > 1) {
-      const words = wordsFor(this.count);
-      const reply = await this.value.askIfFits(words);
-      if (typeof reply !== 'number') return this.checked(reply, words[0]);
+      const args = argsFor(this.count);
+      const reply = await this.value.requestIfFits(args);
+      if (typeof reply !== 'number') return this.checked(reply, args[0]);
       this.count = Math.min(Math.ceil(this.count / 2), this.fitting(reply / this.count));
     }
-    return await this.call(wordsFor(1));
+    return await this.call(argsFor(1));
   }
 
-  private async call(words: Words): Promise<WireReply | undefined> {
-    return this.checked(await this.value.askWhole(words), words[0]);
+  private async call(args: Args): Promise<WireReply | undefined> {
+    return this.checked(await this.value.requestUnsplit(args), args[0]);
   }
 
   private checked(reply: WireReply, command: string): WireReply | undefined {

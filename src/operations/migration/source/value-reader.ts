@@ -8,7 +8,7 @@ import { quoteBytes } from '../../../base/resp/ascii.js';
 import type { WireReply } from '../../../base/resp/reply-reader.js';
 import { infoFields } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
-import type { Words } from '../../backup/taking/servers.js';
+import type { Args } from '../../backup/taking/servers.js';
 import { formatBytes } from '../../../base/text/format.js';
 import { countedBytes } from '../checking/capacity.js';
 import { DENIAL } from '../checking/probes.js';
@@ -47,12 +47,12 @@ export type DumpedKey = Expiry &
 export function bytesOf(dump: DumpedKey): number {
   if ('payload' in dump) return dump.payload.length;
   return dump.commands.reduce(
-    (sum, words) => words.slice(2).reduce((bytes, word) => bytes + word.length, sum),
+    (sum, args) => args.slice(2).reduce((bytes, arg) => bytes + arg.length, sum),
     0,
   );
 }
 
-export function restoreCommands(key: string, dump: DumpedKey): Words[] {
+export function restoreCommands(key: string, dump: DumpedKey): Args[] {
   const { expiresAt } = dump;
   if ('payload' in dump)
     return [['RESTORE', key, expiresAt === '-1' ? '0' : expiresAt, dump.payload, 'REPLACE', 'ABSTTL']];
@@ -60,7 +60,7 @@ export function restoreCommands(key: string, dump: DumpedKey): Words[] {
 }
 
 /** The largest reply that a server with this much free memory can give without evicting keys. */
-export function wholeReplyBytes(freeBytes: number): number {
+export function maxUnsplitReplyBytes(freeBytes: number): number {
   return Math.max(SMALL_ELEMENT_BYTES, Math.floor(freeBytes * SHARE_OF_FREE_MEMORY));
 }
 
@@ -95,21 +95,22 @@ export class ValueReader {
   }
 
   /** The bound for a reply that cannot be split, on a server that evicts. */
-  private get wholeBytes(): number {
-    return wholeReplyBytes(this.freeBytes);
+  private get maxUnsplitBytes(): number {
+    return maxUnsplitReplyBytes(this.freeBytes);
   }
 
   /** Whether some value may be too large for a server that evicts. */
   private get isAtRisk(): boolean {
     return (
-      this.evicts && this.usedBytes * (this.compressesLists ? MAX_COMPRESSION_RATIO : 1) > this.wholeBytes
+      this.evicts &&
+      this.usedBytes * (this.compressesLists ? MAX_COMPRESSION_RATIO : 1) > this.maxUnsplitBytes
     );
   }
 
   async open(): Promise<void> {
     // Use CLIENT NO-TOUCH, because reading every key would disturb the eviction order. Redis 7.0 lacks it, and managed services lack
     // CONFIG.
-    const [, server, ...configs] = await this.link.askAll([
+    const [, server, ...configs] = await this.link.requestAll([
       ['CLIENT', 'NO-TOUCH', 'ON'],
       ['INFO', 'server'],
       ['CONFIG', 'GET', 'client-output-buffer-limit'],
@@ -121,7 +122,7 @@ export class ValueReader {
         this.clientLimitBytes = Math.min(this.clientLimitBytes, Number(digits) || Infinity);
     await this.measure();
     if (!this.evicts) return;
-    const [, depth] = itemsOf(await this.link.ask(['CONFIG', 'GET', 'list-compress-depth'])).map(textOf);
+    const [, depth] = itemsOf(await this.link.request(['CONFIG', 'GET', 'list-compress-depth'])).map(textOf);
     this.compressesLists = Number(depth) > 0;
     await this.watchEvictions();
   }
@@ -159,30 +160,30 @@ export class ValueReader {
 
   /** @param isMeasured a server at risk measures the names first, if it runs scripts */
   async scan(database: number, cursor: string, maxCount: number, isMeasured: boolean): Promise<WireReply> {
-    const wordsFor = (count: number): Words => ['SCAN', cursor, 'COUNT', String(count)];
+    const argsFor = (count: number): Args => ['SCAN', cursor, 'COUNT', String(count)];
     for (let count = maxCount; isMeasured && this.isAtRisk; count = Math.ceil(count / 4)) {
-      const command = boundedCommand([], wordsFor(count), this.wholeBytes, this.isOldRedis);
-      const [reply] = await this.ask(database, [command]);
+      const command = boundedCommand([], argsFor(count), this.maxUnsplitBytes, this.isOldRedis);
+      const [reply] = await this.request(database, [command]);
       if (reply.type === 'error') break;
       const bytes = withheldBytes(reply);
       if (bytes === null) return reply;
       if (count === 1) this.refuseTooLarge('the name of a key', bytes);
     }
-    return (await this.call(database, [wordsFor(maxCount)]))[0];
+    return (await this.call(database, [argsFor(maxCount)]))[0];
   }
 
   /** Rejects for an error reply. */
-  async call(database: number, commands: readonly Words[]): Promise<WireReply[]> {
-    const replies = await this.ask(database, commands);
+  async call(database: number, commands: readonly Args[]): Promise<WireReply[]> {
+    const replies = await this.request(database, commands);
     for (const [index, reply] of replies.entries())
       if (reply.type === 'error') throw this.link.refusal(reply.text, commands[index][0]);
     return replies;
   }
 
-  private async ask(database: number, commands: readonly Words[]): Promise<WireReply[]> {
+  private async request(database: number, commands: readonly Args[]): Promise<WireReply[]> {
     if (commands.length === 0) return [];
-    if (database === 0) return await this.link.askAll(commands);
-    const replies = await this.link.askAll([['SELECT', String(database)], ...commands, ['SELECT', '0']]);
+    if (database === 0) return await this.link.requestAll(commands);
+    const replies = await this.link.requestAll([['SELECT', String(database)], ...commands, ['SELECT', '0']]);
     if (replies[0].type === 'error') throw this.link.refusal(replies[0].text, 'SELECT');
     return replies.slice(1, -1);
   }
@@ -193,7 +194,7 @@ export class ValueReader {
       for (const key of keys) dumps.push(await this.readLarge(database, key, ASSUMED_ELEMENT_BYTES));
       return dumps;
     }
-    const { replies, expiries } = await this.askWithExpiries(
+    const { replies, expiries } = await this.requestWithExpiries(
       database,
       keys,
       keys.map((key) => ['DUMP', key]),
@@ -211,28 +212,28 @@ export class ValueReader {
   }
 
   /** Sends the commands, and reads the expiry time of each key after them. That is null for a key that does not exist. */
-  private async askWithExpiries(
+  private async requestWithExpiries(
     database: number,
     keys: readonly string[],
-    commands: readonly Words[],
+    commands: readonly Args[],
   ): Promise<{ replies: WireReply[]; expiries: (Expiry | null)[] }> {
     const { expiryCommand } = this;
     const isRelative = expiryCommand === 'PTTL';
-    const questions = [...keys.map((key) => [expiryCommand, key]), ...(isRelative ? [['TIME']] : [])];
-    const replies = await this.ask(database, [...commands, ...questions]);
-    const answers = replies.splice(commands.length);
+    const requests = [...keys.map((key) => [expiryCommand, key]), ...(isRelative ? [['TIME']] : [])];
+    const replies = await this.request(database, [...commands, ...requests]);
+    const responses = replies.splice(commands.length);
     // A service that refuses TIME leaves only the local clock.
-    const [seconds, microseconds] = itemsOf(isRelative ? answers.pop() : undefined).map((item) =>
+    const [seconds, microseconds] = itemsOf(isRelative ? responses.pop() : undefined).map((item) =>
       Number(textOf(item)),
     );
     const nowMs = seconds === undefined ? this.clock.nowMs() : 1000 * seconds + microseconds / 1000;
-    const error = answers.find(({ type }) => type === 'error');
+    const error = responses.find(({ type }) => type === 'error');
     if (error !== undefined) {
       if (isRelative || !DENIAL.test(textOf(error))) throw this.link.refusal(textOf(error), expiryCommand);
       this.expiryCommand = 'PTTL';
-      return await this.askWithExpiries(database, keys, commands);
+      return await this.requestWithExpiries(database, keys, commands);
     }
-    const expiries = answers.map(textOf).map((text) => {
+    const expiries = responses.map(textOf).map((text) => {
       if (text === '-2') return null;
       if (text === '-1' || !isRelative) return { expiresAt: text };
       return { expiresAt: String(BigInt(text) + BigInt(Math.floor(nowMs))), isExpiryInexact: true };
@@ -245,7 +246,7 @@ export class ValueReader {
    * piece. Others are estimates.
    */
   private async sizesOf(database: number, keys: readonly string[]): Promise<number[]> {
-    const usages = await this.ask(
+    const usages = await this.request(
       database,
       keys.map((key) => usageCommand(key, SIZE_SAMPLES)),
     );
@@ -264,7 +265,7 @@ export class ValueReader {
         ? usageCommand(keys[index], 0)
         : boundedCommand([keys[index]], ['DUMP', keys[index]], 0, this.isOldRedis),
     );
-    for (const [at, reply] of (await this.ask(database, commands)).entries()) {
+    for (const [at, reply] of (await this.request(database, commands)).entries()) {
       if (isScriptDenied(reply)) this.refuseUnmeasured(keys[unsure[at]]);
       if (reply.type === 'error') throw this.link.refusal(reply.text, commands[at][0]);
       sizes[unsure[at]] = Number(textOf(reply));
@@ -282,7 +283,7 @@ export class ValueReader {
         keys.map((key) => ['TYPE', key]),
       )
     ).map(textOf);
-    const lengths = await this.ask(
+    const lengths = await this.request(
       database,
       types.map((type, index) => [isPieceType(type) ? LENGTH_COMMANDS[type] : 'EXISTS', keys[index]]),
     );
@@ -295,7 +296,7 @@ export class ValueReader {
       if (type === 'none') return null;
       if (!this.hasDump)
         refuse(`${this.link.name} refuses DUMP, so the key ${quoteBytes(key)} cannot be read.`);
-      if (this.evicts && estimatedBytes > this.wholeBytes)
+      if (this.evicts && estimatedBytes > this.maxUnsplitBytes)
         this.refuseTooLarge(`the key ${quoteBytes(key)}`, estimatedBytes);
       return (await this.dump(database, [key]))[0];
     }
@@ -308,18 +309,18 @@ export class ValueReader {
     )
       return (await this.dump(database, [key]))[0];
     // A stream stores the field names that its entries share only once, so its size does not bound a piece.
-    const fits = type === 'stream' ? !this.isAtRisk : maxBytes <= this.wholeBytes;
-    const ask = async (words: Words): Promise<WireReply> => (await this.ask(database, [words]))[0];
+    const fits = type === 'stream' ? !this.isAtRisk : maxBytes <= this.maxUnsplitBytes;
+    const request = async (args: Args): Promise<WireReply> => (await this.request(database, [args]))[0];
     const commands = await readPieces(type, {
       key,
       budgetBytes: this.budgetBytes,
       elementBytes: estimatedBytes / Math.max(1, length),
-      ask,
-      askIfFits: fits ? ask : (words) => this.askWithin(database, key, words, this.budgetBytes),
-      askWhole: fits ? ask : (words) => this.askWhole(database, key, words),
+      request,
+      requestIfFits: fits ? request : (args) => this.requestWithin(database, key, args, this.budgetBytes),
+      requestUnsplit: fits ? request : (args) => this.requestUnsplit(database, key, args),
       refusal: (text, name) => this.link.refusal(text, name),
     });
-    const [expiry] = (await this.askWithExpiries(database, [key], [])).expiries;
+    const [expiry] = (await this.requestWithExpiries(database, [key], [])).expiries;
     return expiry && { type, commands, ...expiry };
   }
 
@@ -330,32 +331,32 @@ export class ValueReader {
     type: string,
     estimatedBytes: number,
   ): Promise<number> {
-    if (estimatedBytes > this.wholeBytes) return Infinity;
-    const [usage] = await this.ask(database, [usageCommand(key, 0)]);
+    if (estimatedBytes > this.maxUnsplitBytes) return Infinity;
+    const [usage] = await this.request(database, [usageCommand(key, 0)]);
     if (usage.type === 'error') return Infinity;
     return Number(textOf(usage)) * (type === 'list' && this.compressesLists ? MAX_COMPRESSION_RATIO : 1);
   }
 
   /** Sends a request, but resolves to the size of the reply instead if that exceeds the limit. */
-  private async askWithin(
+  private async requestWithin(
     database: number,
     key: string,
-    words: Words,
+    args: Args,
     limitBytes: number,
   ): Promise<WireReply | number> {
-    const [reply] = await this.ask(database, [boundedCommand([key], words, limitBytes, this.isOldRedis)]);
+    const [reply] = await this.request(database, [boundedCommand([key], args, limitBytes, this.isOldRedis)]);
     if (isScriptDenied(reply)) this.refuseUnmeasured(key);
     // Measure the free memory again, because a large value takes long, and the server's clients use memory meanwhile.
     await this.measure();
     return withheldBytes(reply) ?? reply;
   }
 
-  private async askWhole(database: number, key: string, words: Words): Promise<WireReply> {
-    const reply = await this.askWithin(
+  private async requestUnsplit(database: number, key: string, args: Args): Promise<WireReply> {
+    const reply = await this.requestWithin(
       database,
       key,
-      words,
-      Math.min(this.wholeBytes, Number.MAX_SAFE_INTEGER),
+      args,
+      Math.min(this.maxUnsplitBytes, Number.MAX_SAFE_INTEGER),
     );
     return typeof reply === 'number' ? this.refuseTooLarge(`the key ${quoteBytes(key)}`, reply) : reply;
   }
@@ -376,6 +377,6 @@ export class ValueReader {
 }
 
 /** @param samples 0 for all elements */
-function usageCommand(key: string, samples: number): Words {
+function usageCommand(key: string, samples: number): Args {
   return ['MEMORY', 'USAGE', key, 'SAMPLES', String(samples)];
 }

@@ -1,8 +1,8 @@
 /** Clients that wait for an element or a message have passed the fence before it was set, and would wait at the source for ever. */
-import type { Servers, Words } from '../../backup/taking/servers.js';
+import type { Servers, Args } from '../../backup/taking/servers.js';
 import type { SourceServer } from './inventory.js';
 import { isOldRedis } from './old-redis.js';
-import { askServer, sendToEach, type ServerProblem } from './server-calls.js';
+import { queryServer, sendToEach, type ServerProblem } from './server-calls.js';
 
 /** Fails the waiting clients with an error. Resolves to the servers at which that is not possible. */
 export async function dismissWaitingClients(
@@ -10,7 +10,7 @@ export async function dismissWaitingClients(
   servers: readonly SourceServer[],
 ): Promise<ServerProblem[]> {
   const problems = servers.map(async (server) => {
-    const [list] = await askServer(connector, server.address, [['CLIENT', 'LIST']]);
+    const [list] = await queryServer(connector, server.address, [['CLIENT', 'LIST']]);
     if (typeof list !== 'string') return [{ address: server.address, reason: 'CLIENT LIST has failed' }];
     return await sendToEach(connector, [server], () =>
       list.split('\n').flatMap((line) => dismissal(server, line)),
@@ -19,7 +19,7 @@ export async function dismissWaitingClients(
   return (await Promise.all(problems)).flat();
 }
 
-function dismissal({ info }: SourceServer, line: string): Words[] {
+function dismissal({ info }: SourceServer, line: string): Args[] {
   const [, id, flags = ''] = /^id=(\d+) .* flags=(\w*)/.exec(line) ?? [];
   if (flags.includes('b') && / cmd=(b|xread)/.test(line)) return [['CLIENT', 'UNBLOCK', id, 'ERROR']];
   // Later releases disconnect the subscribers that lose their channels.

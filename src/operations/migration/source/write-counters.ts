@@ -2,13 +2,13 @@
 import { dataCommands } from '../../../engine/commands/index.js';
 import { CommandTable } from '../../../engine/server/dispatch/command-table.js';
 import { commandUseOf } from '../checking/command-use.js';
-import type { Side } from '../side.js';
+import type { MigrationSide } from '../migration-side.js';
 
 /** The write commands that the command table lacks, including those of modules. */
 const OTHER_WRITES = /^(restore|migrate|function\|(load|delete|flush|restore))|\./;
 
 /** A digest that changes with every write. Null if a master hides its statistics, or whether it has restarted. */
-export async function writeCounters(side: Side): Promise<string | null> {
+export async function writeCounters(side: MigrationSide): Promise<string | null> {
   const table = new CommandTable();
   table.register(dataCommands);
   const { masters } = await side.shards();

@@ -1,14 +1,14 @@
 /** Copies the source's users, and the settings on which applications depend. The target's own users and settings stay. */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
-import { partsOf, type Subject } from '../../../instance/administration/changes.js';
-import type { MigrationRecord } from '../../../instance/migration/record.js';
+import { parseSubject, type Subject } from '../../../instance/administration/changes.js';
+import type { MigrationRecord } from '../../../instance/migration/migration-record.js';
 import { accessRevisionOf } from '../../backup/taking/group-access.js';
 import type { MigrationContext } from '../context.js';
 import { unavailable } from '../errors.js';
-import { accessOfSource, isGap, SOURCE_QUESTIONS } from '../source/access.js';
+import { accessOfSource, isGap, SOURCE_QUERIES } from '../source/users-and-settings.js';
 import { releaseOf } from '../source/old-redis.js';
 import { withoutUnknownRules } from './unknown-rules.js';
 import type { TargetState } from './state.js';
@@ -38,7 +38,7 @@ export async function planAccess(
   { source, target }: MigrationContext,
   state: TargetState,
 ): Promise<AccessPlan> {
-  const ofTarget = await target.servers.pipeline(state.shards.masters[0].address, SOURCE_QUESTIONS);
+  const ofTarget = await target.servers.pipeline(state.shards.masters[0].address, SOURCE_QUERIES);
   const defaultUser = [ofTarget[0]]
     .flat()
     .map(String)
@@ -47,7 +47,7 @@ export async function planAccess(
   const { masters } = await source.shards();
   const replies = await Promise.all(
     masters.map(async ({ address, info }) => {
-      const [users, settings] = await source.servers.pipeline(address, SOURCE_QUESTIONS);
+      const [users, settings] = await source.servers.pipeline(address, SOURCE_QUERIES);
       // Redis 5 has no users.
       return [releaseOf(info) < 6 ? [] : users, settings];
     }),
@@ -61,19 +61,19 @@ export async function planAccess(
   const present = new Map(accessOfSource(ofTarget, hashes).assignments);
   // A copied setting that is missing from the assignments has returned to its default.
   for (const subject of copied.filter((each) => present.has(each) && !wanted.has(each))) {
-    const { kind, name } = partsOf(subject);
+    const { kind, name } = parseSubject(subject);
     const value = kind === 'setting' ? fieldsOf(replies[0][1])?.get(name) : undefined;
     // A migration never weakens the target's fsync policy.
     if (value !== undefined && name !== 'appendfsync') wanted.set(subject, [value]);
   }
   const differs = (subject: Subject): boolean => String(present.get(subject)) !== String(wanted.get(subject));
-  const isOwn = (subject: Subject): boolean => present.has(subject) && !copied.includes(subject);
+  const isTargetOwned = (subject: Subject): boolean => present.has(subject) && !copied.includes(subject);
   const hasAllUsers = replies.every(([users]) => Array.isArray(users));
   const deleted = copied.filter(
-    (subject) => hasAllUsers && !wanted.has(subject) && partsOf(subject).kind === 'user',
+    (subject) => hasAllUsers && !wanted.has(subject) && parseSubject(subject).kind === 'user',
   );
-  const subjects = [...new Set([...copied, ...wanted.keys()])].filter((subject) => !isOwn(subject));
-  const kept = [...wanted.keys()].filter((subject) => isOwn(subject) && differs(subject));
+  const subjects = [...new Set([...copied, ...wanted.keys()])].filter((subject) => !isTargetOwned(subject));
+  const kept = [...wanted.keys()].filter((subject) => isTargetOwned(subject) && differs(subject));
   const ofSource = [...new Set(shards.flatMap(({ remarks }) => remarks))].map((text) => textFromBytes(text));
   const ofKept = kept.map((subject) =>
     textFromBytes(`The ${subject} of the source is not copied, because the target has its own.`),
@@ -96,8 +96,8 @@ export async function copyAccess(context: MigrationContext, state: TargetState):
   await state.update(0, { subjects: JSON.stringify(subjects) });
   const { masters } = state.shards;
   // The members of `vedette serve` pass a change on. Other servers need it one by one.
-  const isServed = accessRevisionOf(masters[0]) !== undefined;
-  const addresses = isServed
+  const isManaged = accessRevisionOf(masters[0]) !== undefined;
+  const addresses = isManaged
     ? [masters[0].address]
     : masters.flatMap(({ address, replicas }) => [address, ...replicas]);
   for (const address of addresses) {
@@ -119,8 +119,8 @@ function syncsEachWrite(settings: Reply): boolean | null {
   return values.get('appendonly') === 'yes' && values.get('appendfsync') === 'always';
 }
 
-function commandFor([subject, words]: Change): string[] {
-  const { kind, name } = partsOf(subject);
-  if (words === null) return ['ACL', 'DELUSER', name];
-  return kind === 'user' ? ['ACL', 'SETUSER', name, 'reset', ...words] : ['CONFIG', 'SET', name, ...words];
+function commandFor([subject, args]: Change): string[] {
+  const { kind, name } = parseSubject(subject);
+  if (args === null) return ['ACL', 'DELUSER', name];
+  return kind === 'user' ? ['ACL', 'SETUSER', name, 'reset', ...args] : ['CONFIG', 'SET', name, ...args];
 }

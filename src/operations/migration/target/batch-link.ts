@@ -7,7 +7,7 @@ import {
   MIGRATION_COMMAND,
   updateCommand,
   type MigrationRecord,
-} from '../../../instance/migration/record.js';
+} from '../../../instance/migration/migration-record.js';
 import { HEARTBEAT_MS, itemsOf, textOf } from '../../backup/restoring/target-link.js';
 import type { Servers } from '../../backup/taking/servers.js';
 import type { BatchSink } from '../copying/batches.js';
@@ -47,7 +47,7 @@ export class BatchLink implements BatchSink {
   }
 
   static open(servers: Servers, address: HostAndPort, conditions: MigrationRecord): Promise<BatchLink> {
-    return servers.openOwn(address, async (connection) => {
+    return servers.openDedicated(address, async (connection) => {
       const values = itemsOf(await connection.ask(['CONFIG', 'GET', ...REQUEST_LIMITS])).map(textOf);
       const limitBytes = Math.min(Number(values[1]), Number(values[3])) || MIN_REQUEST_LIMIT_BYTES;
       return new BatchLink(
@@ -72,15 +72,15 @@ export class BatchLink implements BatchSink {
         : {}),
       ...this.conditions,
     };
-    const words = updateCommand(expected, { batch: String(this.sentCount), ...changes });
+    const args = updateCommand(expected, { batch: String(this.sentCount), ...changes });
     let start = 0;
     for (; batch.length - start > this.maxPartBytes; start += this.maxPartBytes) {
       const part = new CommandWriter().begin(3).text(MIGRATION_COMMAND).text('PART');
       part.bytes(batch, start, start + this.maxPartBytes);
       this.request(part.buffer.subarray(0, part.length), false);
     }
-    const output = (this.spare.pop() ?? new CommandWriter()).begin(words.length + 1);
-    for (const word of words) output.text(word);
+    const output = (this.spare.pop() ?? new CommandWriter()).begin(args.length + 1);
+    for (const arg of args) output.text(arg);
     this.inFlight.push(output.bytes(batch, start, batch.length));
     this.request(output.buffer.subarray(0, output.length), true);
   }

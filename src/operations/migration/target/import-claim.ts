@@ -5,11 +5,11 @@ import {
   ID_LENGTH,
   refusesClients,
   type MigrationRecord,
-} from '../../../instance/migration/record.js';
+} from '../../../instance/migration/migration-record.js';
 import { counted } from '../../../base/text/format.js';
 import type { TargetContext } from '../context.js';
 import { refuse } from '../errors.js';
-import type { Shards } from '../side.js';
+import type { Shards } from '../migration-side.js';
 import { COPY_FIELDS, Retention, RETENTION_FIELDS } from './retention.js';
 import { TargetState } from './state.js';
 
@@ -21,7 +21,7 @@ const FUNCTION_FLUSH = encodeCommands([['FUNCTION', 'FLUSH']]);
  * Why the migration's phase allows no copy; null if it does.
  * @param hasConsent the operator has given `--replace-copy`
  */
-export function phaseProblem({ first, keyCount }: TargetState, hasConsent: boolean): string | null {
+export function phaseBlocker({ first, keyCount }: TargetState, hasConsent: boolean): string | null {
   if (first.phase === 'importing') return null;
   if (refusesClients(first))
     return first.phase === 'rolled-back'
@@ -57,18 +57,19 @@ export class ImportClaim {
    * Closes the target to clients and to earlier writers. Returns its state, which only this process advances from now on.
    * @param origin the fields that identify the source, for shards that begin a migration
    */
-  async take(state: TargetState, origin: MigrationRecord = {}): Promise<TargetState> {
+  async acquire(state: TargetState, origin: MigrationRecord = {}): Promise<TargetState> {
     const { platform, target } = this.context;
     this.attempts++;
     const id =
       (state.first.phase === 'importing' ? state.first.id : undefined) ?? platform.random.hex(ID_LENGTH);
     const changes: MigrationRecord = { phase: 'importing', writer: this.writer, batch: '0', id };
-    const ownKeys = state.records.reduce(
+    const existingKeys = state.records.reduce(
       (sum, { phase, keys }) => sum + (phase === 'importing' ? 0 : Number(keys)),
       0,
     );
-    if (ownKeys > 0) refuse(`The target has ${counted(ownKeys, 'key')}, and a migration needs an empty one.`);
-    await state.inOrder((shard, record) =>
+    if (existingKeys > 0)
+      refuse(`The target has ${counted(existingKeys, 'key')}, and a migration needs an empty one.`);
+    await state.forEachShardInOrder((shard, record) =>
       record.phase === 'importing'
         ? state.update(shard, changes, { writer: record.writer ?? '' })
         : state.update(shard, { ...cleared(record), ...origin, ...changes }, { keys: '0' }),
@@ -99,7 +100,7 @@ export class ImportClaim {
       ...fields,
     };
     if (keepsFormer) await this.retentionOf(state).save();
-    await state.inOrder((shard, record) =>
+    await state.forEachShardInOrder((shard, record) =>
       state.update(
         shard,
         {

@@ -1,14 +1,22 @@
 /** The migration record travels with the data, so a clone of the target has it too. So the record names the target that it belongs to. */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import { formatAddress, sameAddress, type HostAndPort } from '../../../client/address.js';
-import { MIGRATION_COMMAND, parseRecord, type MigrationRecord } from '../../../instance/migration/record.js';
-import { compareDatasets, isSameGroup, type Comparison } from '../../../replication/dataset/comparison.js';
+import {
+  MIGRATION_COMMAND,
+  parseRecord,
+  type MigrationRecord,
+} from '../../../instance/migration/migration-record.js';
+import {
+  compareDatasets,
+  isSameGroup,
+  type Comparison,
+} from '../../../replication/dataset/dataset-comparison.js';
 import { labelShape, type DatasetIdentity } from '../../../replication/dataset/identity.js';
 import { identityInInfo, labelInInfo } from '../../../replication/dataset/info-fields.js';
-import { answersOf } from '../../backup/taking/masters.js';
+import { successesOf } from '../../backup/taking/masters.js';
 import { hasLink, readServer } from '../../backup/taking/server-state.js';
-import type { Shards, Side } from '../side.js';
+import type { Shards, MigrationSide } from '../migration-side.js';
 import type { TargetState } from './state.js';
 
 const ownerShape = v.object({
@@ -28,7 +36,7 @@ export function isSeparated({ masters }: Shards): boolean {
 }
 
 /** A sentence if the servers only have a copy of the target's data, and otherwise null. */
-export async function describeClone(target: Side, state: TargetState): Promise<string | null> {
+export async function describeClone(target: MigrationSide, state: TargetState): Promise<string | null> {
   const { phase, source } = state.first;
   if (phase === undefined) return null;
   const { present, recorded, servers } = identitiesIn(state);
@@ -72,7 +80,7 @@ function identitiesIn({ first, shards: { masters } }: TargetState): {
  * moved.
  */
 async function findOriginal(
-  { servers }: Side,
+  { servers }: MigrationSide,
   { first, shards: { masters } }: TargetState,
   recorded: readonly HostAndPort[],
 ): Promise<HostAndPort | undefined> {
@@ -84,5 +92,5 @@ async function findOriginal(
     const [json] = await servers.pipeline(address, [[MIGRATION_COMMAND, 'STATE']]);
     return parseRecord(String(json))?.id === first.id ? [address] : [];
   });
-  return (await answersOf(originals)).flat().at(0);
+  return (await successesOf(originals)).flat().at(0);
 }

@@ -3,9 +3,14 @@
  * claim can continue after an interruption, in either direction.
  */
 import * as v from 'valibot';
-import { parseJson } from '../../../base/platform/json-shapes.js';
+import { parseJson } from '../../../base/platform/json-schemas.js';
 import { encodeCommands } from '../../../base/resp/command-writer.js';
-import { cleared, ID_LENGTH, parseRecord, type MigrationRecord } from '../../../instance/migration/record.js';
+import {
+  cleared,
+  ID_LENGTH,
+  parseRecord,
+  type MigrationRecord,
+} from '../../../instance/migration/migration-record.js';
 import type { TargetContext } from '../context.js';
 import { KeyReader } from '../source/key-reading.js';
 import { isCompleteCopy, type TargetState } from './state.js';
@@ -37,11 +42,11 @@ export class Retention {
   async save(): Promise<void> {
     const { context, state, conditions } = this;
     if (isCompleteCopy(state.records)) await this.discard();
-    await state.inOrder(async (shard, { retention }) => {
+    await state.forEachShardInOrder(async (shard, { retention }) => {
       if (retention === 'restoring') await this.restoreShard(shard);
     });
     const libraries = await KeyReader.with(context.target, (reader) => reader.libraries());
-    await state.inOrder(async (shard, record) => {
+    await state.forEachShardInOrder(async (shard, record) => {
       if (record.retention === 'saved') return await this.deleteNewCopy(shard, {});
       if (record.retention === undefined) {
         const fields = Object.entries(record).filter(
@@ -65,7 +70,7 @@ export class Retention {
     const { state, conditions } = this;
     if (!state.hasRetainedKeys || !isCompleteCopy(state.records)) return;
     await state.awaitReplicas();
-    await state.inOrder(async (shard, record) => {
+    await state.forEachShardInOrder(async (shard, record) => {
       if (record.retained === undefined) return;
       await state.update(shard, { retention: 'discarding' }, conditions);
       await state.sweep(shard, 'delete-retained', cleared(record, RETENTION_FIELDS), conditions);
@@ -75,7 +80,7 @@ export class Retention {
   /** Leaves only the copy of {@link fallbackRecords}, which must be complete. */
   async settle(): Promise<void> {
     if (isCompleteCopy(this.state.records)) return await this.discard();
-    await this.state.inOrder(async (shard, record) => {
+    await this.state.forEachShardInOrder(async (shard, record) => {
       if (holdsFormerCopy(record)) await this.restoreShard(shard);
     });
   }

@@ -11,13 +11,13 @@ import {
   refusesClients,
   updateCommand,
   type MigrationRecord,
-} from '../../../instance/migration/record.js';
+} from '../../../instance/migration/migration-record.js';
 import type { SweepAction } from '../../../instance/migration/retained-keys.js';
-import { compareDatasets } from '../../../replication/dataset/comparison.js';
+import { compareDatasets } from '../../../replication/dataset/dataset-comparison.js';
 import type { Position } from '../../backup/format/types.js';
 import { historyUpTo } from '../datasets.js';
 import { MigrationError, refuse, unavailable } from '../errors.js';
-import type { Shards, Side } from '../side.js';
+import type { Shards, MigrationSide } from '../migration-side.js';
 import { ownerFields } from './ownership.js';
 import { parsePosition, type StreamPosition } from './positions.js';
 
@@ -48,12 +48,12 @@ export class TargetState {
   readonly records: MigrationRecord[] = [];
 
   private constructor(
-    private readonly target: Side,
+    private readonly target: MigrationSide,
     readonly shards: Shards,
   ) {}
 
   /** Reads the first shard last, so that no other record is newer than the deciding one. */
-  static async read(target: Side, shards?: Shards): Promise<TargetState> {
+  static async read(target: MigrationSide, shards?: Shards): Promise<TargetState> {
     const state = new TargetState(target, shards ?? (await target.shards()));
     await Promise.all(state.otherShards.map((shard) => state.readShard(shard)));
     await state.readShard(0);
@@ -126,9 +126,9 @@ export class TargetState {
     expected: MigrationRecord = {},
     batch?: Buffer,
   ): Promise<void> {
-    const words = this.commandFor(shard, expected, changes);
-    await this.call(shard, batch === undefined ? words : [...words, batch.latin1Slice()]);
-    this.noteChanges(shard, changes);
+    const args = this.commandFor(shard, expected, changes);
+    await this.call(shard, batch === undefined ? args : [...args, batch.latin1Slice()]);
+    this.applyChanges(shard, changes);
   }
 
   /** Renames or deletes keys all over a shard, and then changes its record as {@link update} does. */
@@ -140,11 +140,13 @@ export class TargetState {
   ): Promise<void> {
     const [command, , ...records] = this.commandFor(shard, expected, changes);
     while ((await this.call(shard, [command, 'SWEEP', ...records, action])) !== '1');
-    this.noteChanges(shard, changes);
+    this.applyChanges(shard, changes);
   }
 
   /** Runs a change at the first shard, and then at the others. */
-  async inOrder(change: (shard: number, record: MigrationRecord) => Promise<unknown>): Promise<void> {
+  async forEachShardInOrder(
+    change: (shard: number, record: MigrationRecord) => Promise<unknown>,
+  ): Promise<void> {
     await change(0, this.first);
     await Promise.all(this.otherShards.map((shard) => change(shard, this.records[shard])));
   }
@@ -171,7 +173,7 @@ export class TargetState {
    * @param fields further changes of the record
    */
   open(fields: MigrationRecord = {}): Promise<void> {
-    return this.inOrder(async (shard, record) => {
+    return this.forEachShardInOrder(async (shard, record) => {
       if (refusesClients(record)) await this.update(shard, { phase: 'complete', writer: '', ...fields });
     });
   }
@@ -181,7 +183,7 @@ export class TargetState {
     return updateCommand({ phase, copy, operation, ...expected }, changes);
   }
 
-  private noteChanges(shard: number, changes: MigrationRecord): void {
+  private applyChanges(shard: number, changes: MigrationRecord): void {
     this.records[shard] = Object.fromEntries(
       Object.entries({ ...this.records[shard], ...changes }).filter(([, value]) => value !== ''),
     );
@@ -196,9 +198,9 @@ export class TargetState {
     this.records[shard] = parseRecord(json) ?? refuse('The target has an unreadable migration record.');
   }
 
-  private async call(shard: number, words: readonly string[]): Promise<string> {
+  private async call(shard: number, args: readonly string[]): Promise<string> {
     const { address } = this.shards.masters[shard];
-    const [reply] = await this.target.servers.pipeline(address, [words]);
+    const [reply] = await this.target.servers.pipeline(address, [args]);
     if (reply instanceof ReplyError) throw targetError(formatAddress(address), reply.message);
     return String(reply);
   }

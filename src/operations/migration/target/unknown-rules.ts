@@ -1,19 +1,19 @@
 /** Finds the source's users whose rules name a command or category of a newer server, which the target would refuse. */
 import type { Reply } from '../../../client/reply.js';
 import { isAbsentCommand } from '../../../engine/server/acl/absent-commands.js';
-import { partsOf, type Assignment } from '../../../instance/administration/changes.js';
-import { unsupportedUser, type SourceAccess } from '../source/access.js';
+import { parseSubject, type Assignment } from '../../../instance/administration/changes.js';
+import { unsupportedUser, type SourceAccess } from '../source/users-and-settings.js';
 
 const COMMAND_RULE = /^\(?([+-]([^)]+))\)?$/;
 
 /** @param queryTarget sends requests to a master of the target */
 export async function withoutUnknownRules(
   shards: readonly SourceAccess[],
-  askTarget: (requests: readonly (readonly string[])[]) => Promise<readonly Reply[]>,
+  queryTarget: (requests: readonly (readonly string[])[]) => Promise<readonly Reply[]>,
 ): Promise<readonly SourceAccess[]> {
-  const isUser = ([subject]: Assignment): boolean => partsOf(subject).kind === 'user';
+  const isUser = ([subject]: Assignment): boolean => parseSubject(subject).kind === 'user';
   if (!shards.some(({ assignments }) => assignments.some(isUser))) return shards;
-  const [commands, categories] = await askTarget([
+  const [commands, categories] = await queryTarget([
     ['COMMAND', 'LIST'],
     ['ACL', 'CAT'],
   ]);
@@ -37,7 +37,7 @@ export async function withoutUnknownRules(
         const rule = unknownRuleOf(assignment);
         return rule === undefined
           ? []
-          : unsupportedUser(partsOf(assignment[0]).name, `the rule ${rule}`, 'remove that rule');
+          : unsupportedUser(parseSubject(assignment[0]).name, `the rule ${rule}`, 'remove that rule');
       }),
     ),
   }));

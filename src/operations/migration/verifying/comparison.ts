@@ -21,7 +21,7 @@ interface Content {
  * How many arguments are compared of each command that rebuilds a stream. Redis does not replicate the rest exactly: delivery times and
  * counts, read counters, and consumers without pending entries.
  */
-const STREAM_WORDS: Readonly<Record<string, number | undefined>> = {
+const STREAM_COMPARED_ARGS: Readonly<Record<string, number | undefined>> = {
   XADD: Infinity,
   XSETID: 3,
   XGROUP: 5,
@@ -104,29 +104,28 @@ function canonical(type: string, found: Iterable<string>): Content | null {
 }
 
 function* itemsIn(type: string, commands: Iterable<readonly string[]>): Iterable<string> {
-  for (const words of commands) {
+  for (const args of commands) {
     if (type === 'stream') {
-      const count = words[1] === 'CREATECONSUMER' ? undefined : STREAM_WORDS[words[0]];
-      const keyIndex = words[0] === 'XGROUP' ? 2 : 1;
-      if (count !== undefined) yield JSON.stringify(words.slice(0, count).toSpliced(keyIndex, 1));
+      const count = args[1] === 'CREATECONSUMER' ? undefined : STREAM_COMPARED_ARGS[args[0]];
+      const keyIndex = args[0] === 'XGROUP' ? 2 : 1;
+      if (count !== undefined) yield JSON.stringify(args.slice(0, count).toSpliced(keyIndex, 1));
     } else if (type === 'zset') {
       // Servers format scores differently, and a listpack stores -0 as 0.
-      for (let at = 2; at < words.length; at += 2)
-        yield `${Number(words[at].replace('inf', 'Infinity'))} ${words[at + 1]}`;
-    } else if (type === 'string') yield words[2].replace(HYPERLOGLOG_CACHE, '$1');
-    else yield* words.slice(2);
+      for (let at = 2; at < args.length; at += 2)
+        yield `${Number(args[at].replace('inf', 'Infinity'))} ${args[at + 1]}`;
+    } else if (type === 'string') yield args[2].replace(HYPERLOGLOG_CACHE, '$1');
+    else yield* args.slice(2);
   }
 }
 
 function* liveFieldsIn(commands: readonly (readonly string[])[], nowMs: number): Iterable<string> {
   const expiries = new Map(
-    commands.filter(([name]) => name === 'HPEXPIREAT').map((words) => [words[5], Number(words[2])]),
+    commands.filter(([name]) => name === 'HPEXPIREAT').map((args) => [args[5], Number(args[2])]),
   );
-  for (const words of commands.filter(([name]) => name === 'HMSET')) {
-    for (let at = 2; at < words.length; at += 2) {
-      const expiresAtMs = expiries.get(words[at]) ?? NEVER;
-      if (expiresAtMs === NEVER || expiresAtMs > nowMs)
-        yield fieldItem(expiresAtMs, words[at], words[at + 1]);
+  for (const args of commands.filter(([name]) => name === 'HMSET')) {
+    for (let at = 2; at < args.length; at += 2) {
+      const expiresAtMs = expiries.get(args[at]) ?? NEVER;
+      if (expiresAtMs === NEVER || expiresAtMs > nowMs) yield fieldItem(expiresAtMs, args[at], args[at + 1]);
     }
   }
 }

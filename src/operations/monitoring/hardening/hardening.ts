@@ -8,7 +8,7 @@ import type { Survey } from '../reading/survey.js';
 import type { OpenAccess } from './open-access.js';
 import { peerUsersOf, planHardening } from './plan.js';
 import type { CliPrefixes, Hardening } from './script.js';
-import { askServerFacts, type ServerFacts } from './server-facts.js';
+import { queryServerFacts, type ServerFacts } from './server-facts.js';
 
 /** Plans the hardening steps. Resolves to the reason if none is safe now, because they would miss an instance or hide a fault. */
 export async function hardeningOf(
@@ -26,7 +26,7 @@ export async function hardeningOf(
     (code === 'no-successor' && members.every((member) => switching.includes(member)));
   if (!status.findings.every(isHarmless)) return status.summary;
   const unready = status.members.filter(
-    ({ address, state }) => state !== 'up' || !survey.probes.get(address)?.reading?.answer,
+    ({ address, state }) => state !== 'up' || !survey.probes.get(address)?.reading?.response,
   );
   if (unready.length > 0)
     return `The steps need every instance, and would miss ${enumerated(unready.map(({ address }) => address))}.`;
@@ -38,7 +38,7 @@ export async function hardeningOf(
     const users = peerUsersOf(peers);
     await Promise.all(
       peers.map(async (server) =>
-        facts.set(server, await askServerFacts(survey.probes.get(server.address)!, users)),
+        facts.set(server, await queryServerFacts(survey.probes.get(server.address)!, users)),
       ),
     );
   }

@@ -3,7 +3,7 @@ import { ClientConnection, type ClientPlatform } from '../../../client/connectio
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { enumerated } from '../../../base/text/format.js';
 import { compareAddresses } from '../model/topology.js';
-import { fieldsOfMap, partsOf } from '../../../client/reply-text.js';
+import { fieldsOfMap, splitAddress } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
 import type { Survey } from '../reading/survey.js';
 
@@ -15,18 +15,18 @@ export interface OpenAccess {
 }
 
 /** @param hasCertificate this program presents a client certificate, which may be all that a sentinel requires */
-export async function askOpenAccess(
+export async function findOpenAccess(
   platform: ClientPlatform,
   { probes }: Survey,
   hasCertificate: boolean,
 ): Promise<OpenAccess> {
   const openOf = async (kind: string, isOpen: (probe: Probe) => Promise<boolean>): Promise<string[]> => {
-    const answering = [...probes.values()].filter(
-      ({ options, reading }) => options.kind === kind && reading?.answer,
+    const responding = [...probes.values()].filter(
+      ({ options, reading }) => options.kind === kind && reading?.response,
     );
     // An instance may answer at several addresses.
     const distinct = [
-      ...new Map(answering.map((probe) => [probe.reading?.answer?.id || probe, probe])).values(),
+      ...new Map(responding.map((probe) => [probe.reading?.response?.id || probe, probe])).values(),
     ];
     const results = await Promise.all(distinct.map(isOpen));
     return distinct
@@ -52,22 +52,22 @@ export function openAccessText({ sentinels, buses }: OpenAccess): string | null 
 async function isSentinelOpen(platform: ClientPlatform, { options }: Probe): Promise<boolean> {
   const { address, timeoutMs } = options;
   const connection = new ClientConnection(platform, {
-    address: partsOf(address),
+    address: splitAddress(address),
     connectTimeoutMs: timeoutMs,
     callTimeoutMs: timeoutMs,
   });
-  const ask = (...args: string[]): Promise<Reply | Error> =>
+  const request = (...args: string[]): Promise<Reply | Error> =>
     new Promise((resolve) => connection.ask(args, (error, reply) => resolve(error ?? reply)));
-  const users = (await ask('PING')) === 'PONG' ? await ask('ACL', 'LIST') : null;
+  const users = (await request('PING')) === 'PONG' ? await request('ACL', 'LIST') : null;
   connection.close();
   return Array.isArray(users) || (users instanceof ReplyError && users.message.includes('unknown command'));
 }
 
 async function isBusOpen(probe: Probe): Promise<boolean> {
-  if (probe.reading?.answer?.settings.get('tls-cluster') === 'yes') return false;
-  if (probe.reading?.answer?.info.has('vedette_version') !== true)
-    return probe.reading?.answer?.settings.size !== 0;
-  const reply = await probe.askIfAllowed([
+  if (probe.reading?.response?.settings.get('tls-cluster') === 'yes') return false;
+  if (probe.reading?.response?.info.has('vedette_version') !== true)
+    return probe.reading?.response?.settings.size !== 0;
+  const reply = await probe.requestIfAllowed([
     'CONFIG',
     'GET',
     'cluster-bus-secrets',

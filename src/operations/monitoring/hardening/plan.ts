@@ -48,7 +48,7 @@ export function planHardening(
   const script = new Script(prefixes, open.sentinels);
   const context = { script, factsOf };
   const { groups } = topology;
-  const nodes = allServers(topology).filter(({ answer }) => answer?.cluster);
+  const nodes = allServers(topology).filter(({ response }) => response?.cluster);
   const isFastCluster = nodes.length > 0 && supportAll(script, nodes, 'Failovers without the timeout');
   const durable = groups.filter((group) => canBeDurable(script, group));
   const watched = groups.filter(({ electors }) => electors === 'sentinels');
@@ -56,14 +56,14 @@ export function planHardening(
   for (const servers of isFastCluster ? [nodes] : durable.map(replicasFirst)) letPeersLogIn(context, servers);
   for (const group of watched.filter(({ voters }) => voters.some(isVedette)))
     allowSwitchovers(context, group);
-  for (const group of durable) keepLogs(context, replicasFirst(group));
+  for (const group of durable) enableAof(context, replicasFirst(group));
   for (const group of durable) makeDurable(script, group);
   for (const group of watched.filter((each) => !durable.includes(each))) limitIsolatedWrites(script, group);
   for (const group of watched) speedUpSentinels(script, group);
   if (isFastCluster) speedUpCluster(script, nodes);
-  for (const group of durable) syncLogs(context, replicasFirst(group));
+  for (const group of durable) enableAofSync(context, replicasFirst(group));
   closeAccess(script, open, nodes);
-  noteLongTimeout(script, groups);
+  warnOfLongTimeout(script, groups);
   const sets = [...groups.map(replicasFirst), ...topology.spares.map(({ server }) => [server])];
   return script.finish(sets.map((servers) => servers.filter((server) => !refusesConfig(server))));
 }
@@ -84,8 +84,8 @@ function hasLogin(server: Peer): boolean {
   return Boolean(settingOf(server, 'masterauth'));
 }
 
-function refusesConfig({ answer }: Peer): boolean {
-  return answer?.settings.size === 0;
+function refusesConfig({ response }: Peer): boolean {
+  return response?.settings.size === 0;
 }
 
 /** Whether all servers support a feature. Adds a note about those that do not. */
@@ -166,7 +166,7 @@ function grant(
 /**
  * Enables the AOF. A server that restarts with `appendonly yes` loads only its AOF, so that must be complete before the setting is saved.
  */
-function keepLogs({ script }: Context, servers: readonly Server[]): void {
+function enableAof({ script }: Context, servers: readonly Server[]): void {
   const isUnfinished = line([
     'grep',
     '-qE',
@@ -246,7 +246,7 @@ function speedUpCluster(script: Script, nodes: readonly Server[]): void {
     );
 }
 
-function syncLogs({ script, factsOf }: Context, servers: readonly Server[]): void {
+function enableAofSync({ script, factsOf }: Context, servers: readonly Server[]): void {
   script.step(
     'Keep the writes even if all machines lose power. Each write then also waits for the disks; you may skip this step if they are slow.',
     servers
@@ -279,7 +279,7 @@ function closeAccess(script: Script, open: OpenAccess, nodes: readonly Server[])
 }
 
 /** Only adds a note about a long timeout, because only the operator knows the longest pause of a healthy master. */
-function noteLongTimeout(script: Script, groups: readonly Group[]): void {
+function warnOfLongTimeout(script: Script, groups: readonly Group[]): void {
   for (const { name, electors, takesMs } of groups.filter((group) => group.takesMs > LONG_TIMEOUT_MS)) {
     const change =
       electors === 'sentinels'

@@ -3,7 +3,7 @@ import { enumerated } from '../../../base/text/format.js';
 import { line } from '../model/advice/step.js';
 import { addressesOf } from '../model/findings/rule.js';
 import { compareAddresses, type Peer } from '../model/topology.js';
-import { partsOf } from '../../../client/reply-text.js';
+import { splitAddress } from '../../../client/reply-text.js';
 
 export interface HardeningStep {
   readonly text: string;
@@ -52,18 +52,16 @@ export class Script {
 
   /** @param args a command with a subcommand, or INFO */
   command(
-    { address, answer }: Peer,
-    words: readonly (string | number)[],
+    { address, response }: Peer,
+    args: readonly (string | number)[],
     options: readonly string[] = [],
   ): string {
-    const addressee = answer?.info.has('sentinel_masters') === true ? 'sentinel' : 'server';
+    const addressee = response?.info.has('sentinel_masters') === true ? 'sentinel' : 'server';
     const isOpen = this.openSentinels.includes(address);
     if (!isOpen)
-      this.permissions[addressee].add(
-        words[0] === 'INFO' ? '+info' : `+${words[0]}|${words[1]}`.toLowerCase(),
-      );
-    const { host, port } = partsOf(address);
-    return `${this.prefixes[isOpen ? 'withoutLogin' : addressee]} ${line([...options, '-h', host, '-p', port, ...words])}`;
+      this.permissions[addressee].add(args[0] === 'INFO' ? '+info' : `+${args[0]}|${args[1]}`.toLowerCase());
+    const { host, port } = splitAddress(address);
+    return `${this.prefixes[isOpen ? 'withoutLogin' : addressee]} ${line([...options, '-h', host, '-p', port, ...args])}`;
   }
 
   set(server: Peer, name: string, value: string | number): string {
@@ -93,7 +91,7 @@ export class Script {
         .map((text) => `"${text}"`)
         .join(', ');
     const changed = groups.filter((servers) => servers.some((server) => this.changes.has(server))).flat();
-    const withFile = changed.filter(({ answer }) => answer?.info.get('config_file'));
+    const withFile = changed.filter(({ response }) => response?.info.get('config_file'));
     const without = changed.filter((server) => !withFile.includes(server) && this.changes.has(server));
     this.step(
       `Save the settings. If the files are read-only or generated, put these lines into their source instead: ${linesAt(withFile)}.`,

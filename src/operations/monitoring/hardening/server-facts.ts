@@ -3,7 +3,7 @@ import { ReplyError } from '../../../client/reply.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import { fieldsOfMap, printable, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
-import { usersOfSentinels } from '../reading/rights.js';
+import { usersOfSentinels } from '../reading/permissions.js';
 
 /** The commands that a user may lack, by the rule that allows them. */
 const COMMANDS = {
@@ -31,22 +31,22 @@ export interface ServerFacts {
   readonly ofPeers: readonly Permission[];
 }
 
-export async function askServerFacts(probe: Probe, peerUsers: readonly string[]): Promise<ServerFacts> {
-  const ask = (args: readonly string[]) => probe.askIfAllowed(args);
+export async function queryServerFacts(probe: Probe, peerUsers: readonly string[]): Promise<ServerFacts> {
+  const request = (args: readonly string[]) => probe.requestIfAllowed(args);
   const settings = new Map<string, string>();
   // Before Redis 7 the command takes one name.
   for (const name of ['appendfsync', 'aclfile']) {
-    const reply = await ask(['CONFIG', 'GET', name]);
+    const reply = await request(['CONFIG', 'GET', name]);
     if (Array.isArray(reply)) settings.set(name, fieldsOfMap(reply).get(name) ?? '');
   }
-  const list = await ask(['ACL', 'LIST']);
+  const list = await request(['ACL', 'LIST']);
   const lines = Array.isArray(list) ? list.map((line) => printable(String(line)).split(' ')) : [];
   const permissionOf = async (user: string, rule: AclRule): Promise<Permission> => {
     // Redis 6 has no ACL DRYRUN.
-    const rules = lines.find((words) => words[1] === user) ?? [];
-    if (rules.includes('+@all') && !rules.some((word) => word.startsWith('-')))
+    const rules = lines.find((fields) => fields[1] === user) ?? [];
+    if (rules.includes('+@all') && !rules.some((field) => field.startsWith('-')))
       return { user, rule, state: 'granted' };
-    const reply = await ask(['ACL', 'DRYRUN', bytesFromText(user), ...COMMANDS[rule]]);
+    const reply = await request(['ACL', 'DRYRUN', bytesFromText(user), ...COMMANDS[rule]]);
     return {
       user,
       rule,
@@ -61,7 +61,7 @@ export async function askServerFacts(probe: Probe, peerUsers: readonly string[])
   const hasNoAcl = list instanceof ReplyError && list.message.includes('unknown command');
   if (isNode || hasNoAcl) return { settings, ofSentinels: [], ofPeers };
   const users = new Set(
-    (await usersOfSentinels({ ask }, probe.reading?.answer?.checks.rights?.users ?? null)).values(),
+    (await usersOfSentinels({ request }, probe.reading?.response?.checks.rights?.users ?? null)).values(),
   );
   const ofSentinels: Permission[] =
     users.size === 0

@@ -1,6 +1,6 @@
 /** Joins the steps that the instances have seen into failovers. Pure. Each time is by the instance's own clock. */
 import { formatDuration } from '../../../base/text/format.js';
-import type { HistoryStep } from '../../../failover/history.js';
+import type { HistoryStep } from '../../../failover/failover-history.js';
 import { STEPS, type StepKind } from '../../../failover/steps.js';
 import { inCausalOrder } from './causal-order.js';
 
@@ -50,7 +50,7 @@ const PLAIN_NAMES: Names = {
   group: (steps) => steps.find(({ name }) => name !== '')?.name ?? null,
 };
 
-export const FAILURE_SIGNS: readonly StepKind[] = [
+export const FAILURE_EVENTS: readonly StepKind[] = [
   'fault',
   'found-dead',
   'master-refused',
@@ -65,7 +65,7 @@ const CLOCK_MARGIN_MS = 2000;
 /** A switchover that has had no step for so long has no part in a later failure. */
 const IDLE_SWITCHOVER_MS = 5000;
 
-interface Draft {
+interface FailoverDraft {
   readonly steps: Step[];
   readonly suspecting: Set<string>;
   switched: Step | null;
@@ -73,13 +73,13 @@ interface Draft {
 
 /** Groups steps into failovers, oldest first. */
 export function failoversOf(steps: readonly Step[], names = PLAIN_NAMES): Failover[] {
-  const drafts: Draft[] = [];
-  const current = new Map<string, Draft>();
+  const drafts: FailoverDraft[] = [];
+  const current = new Map<string, FailoverDraft>();
   for (const step of steps.toSorted((a, b) => a.timeMs - b.timeMs)) {
     let draft = current.get(step.master);
     if (draft === undefined || beginsAnother(step, draft)) {
       // A vote may be reported before the start of its election.
-      if (STEPS[step.event].opens !== true && step.event !== 'vote-cast') continue;
+      if (STEPS[step.event].startsFailover !== true && step.event !== 'vote-cast') continue;
       drafts.push((draft = { steps: [], suspecting: new Set(), switched: null }));
       current.set(step.master, draft);
     }
@@ -96,15 +96,15 @@ export function failoversOf(steps: readonly Step[], names = PLAIN_NAMES): Failov
     }
   }
   return drafts
-    .filter((draft) => draft.steps.some(({ event }) => STEPS[event].opens))
+    .filter((draft) => draft.steps.some(({ event }) => STEPS[event].startsFailover))
     .map((draft) => failoverOf(draft, current.get(draft.steps[0].master) === draft, names));
 }
 
 /** Whether a step shows that the master has worked since the steps of the draft. */
-function beginsAnother(step: Step, draft: Draft): boolean {
+function beginsAnother(step: Step, draft: FailoverDraft): boolean {
   const { event, timeMs, observer, heardMs = -Infinity } = step;
   const { steps, switched } = draft;
-  const isFailure = FAILURE_SIGNS.includes(event);
+  const isFailure = FAILURE_EVENTS.includes(event);
   if (switched !== null) return event === 'attempt-started' && timeMs - switched.timeMs > LATE_STEPS_MS;
   if (!isFailure && event !== 'attempt-started') return false;
   if (isSwitchover(draft)) return isAborted(draft) || timeMs - steps.at(-1)!.timeMs > IDLE_SWITCHOVER_MS;
@@ -117,17 +117,17 @@ function beginsAnother(step: Step, draft: Draft): boolean {
   return recovery?.event === 'cleared' && timeMs - recovery.timeMs > CLOCK_MARGIN_MS;
 }
 
-function isSwitchover({ steps }: Draft): boolean {
-  return !steps.some(({ event }) => FAILURE_SIGNS.includes(event));
+function isSwitchover({ steps }: FailoverDraft): boolean {
+  return !steps.some(({ event }) => FAILURE_EVENTS.includes(event));
 }
 
 /** Whether every instance that has started an attempt has aborted it. */
-function isAborted({ steps }: Draft): boolean {
+function isAborted({ steps }: FailoverDraft): boolean {
   const count = (kind: StepKind): number => steps.filter(({ event }) => event === kind).length;
   return count('aborted') >= Math.max(1, count('attempt-started'));
 }
 
-function failoverOf(draft: Draft, isCurrent: boolean, names: Names): Failover {
+function failoverOf(draft: FailoverDraft, isCurrent: boolean, names: Names): Failover {
   const steps = timelineOf(inCausalOrder(draft.steps), names);
   const [{ master, timeMs }] = steps;
   const switched = steps.find(({ event }) => event === 'switched');
@@ -163,7 +163,7 @@ function timelineOf(ordered: readonly Step[], names: Names): TimelineStep[] {
 
 function phasesOf(steps: readonly TimelineStep[]): Failover['phases'] {
   let lastMs = 0;
-  return Object.entries(STEPS).flatMap(([event, { ends: phase }]) => {
+  return Object.entries(STEPS).flatMap(([event, { endsPhase: phase }]) => {
     const end = steps.find((step) => step.event === event);
     if (phase === undefined || end === undefined) return [];
     // Redis nodes reveal no election, so the time up to their switch cannot be attributed to the announcement.

@@ -12,10 +12,10 @@ import type { Platform, Timer } from '../../../base/platform/platform.js';
 import { readClusterLogLine } from './cluster-log.js';
 import { LogFollower } from './log-follower.js';
 import { Observer } from './observer.js';
-import type { LiveStep, Nodes } from './signs.js';
+import type { LiveStep, Nodes } from './raw-events.js';
 
 /** A step in the form of `up --json` and `timeline()`. */
-export interface Sighting {
+export interface ObservedStep {
   /** Wall-clock time in milliseconds since the Unix epoch. */
   readonly timeMs: number;
   /** The name of the instance that observed the step, or `client`. */
@@ -59,7 +59,7 @@ export function discoveryLogins({ server, sentinel }: Logins) {
   };
 }
 
-const LOOK_INTERVAL_MS = 20;
+const POLL_INTERVAL_MS = 20;
 /** Vedette's nodes publish their suspicions, so they are polled less often by this factor. */
 const PUBLISHING_FACTOR = 5;
 const SHOWN_ID_LENGTH = 8;
@@ -68,9 +68,9 @@ export class LocalObserver extends Observer {
   /** Finds the master as a client would; null in a cluster. */
   readonly discovery: MasterDiscovery | null = null;
   private readonly logs = new Map<LocalMember, LogFollower | null>();
-  private readonly asked = new Set<LocalMember>();
+  private readonly polled = new Set<LocalMember>();
   private timer: Timer | null = null;
-  private looks = 0;
+  private pollCount = 0;
 
   constructor(
     platform: Platform,
@@ -109,7 +109,7 @@ export class LocalObserver extends Observer {
   async start(): Promise<void> {
     this.update();
     this.discovery?.start();
-    if (this.discovery === null) this.timer = this.platform.timers.every(LOOK_INTERVAL_MS, () => this.look());
+    if (this.discovery === null) this.timer = this.platform.timers.every(POLL_INTERVAL_MS, () => this.poll());
     await this.catchUp();
   }
 
@@ -123,21 +123,28 @@ export class LocalObserver extends Observer {
 
   /** Absorbs the current state, so that no later step reports an earlier change. */
   async catchUp(): Promise<void> {
-    await Promise.all([this.discovery?.resolve(), ...[...this.logs.keys()].map((node) => this.ask(node))]);
+    await Promise.all([
+      this.discovery?.resolve(),
+      ...[...this.logs.keys()].map((node) => this.pollNode(node)),
+    ]);
     this.readLogs();
   }
 
   /** Ignores a monitor's views, because this observer's own are newer. */
-  override takeView(): void {}
+  override updateView(): void {}
 
-  reportClient(sign: 'master' | 'lost' | 'counter', detail: string): void {
-    this.report('client', { sign, detail });
+  reportClient(eventName: 'master' | 'lost' | 'counter', detail: string): void {
+    this.report('client', { eventName, detail });
   }
 
   /** Reports a fault of a member, or the end of one. */
-  reportFault({ announced }: LocalMember, sign: string, detail: string, timeMs?: number): void {
+  reportFault({ announced }: LocalMember, eventName: string, detail: string, timeMs?: number): void {
     const member = formatAddress(announced);
-    this.report(member, { sign, detail: `${member} ${detail}`.trimEnd(), master: member, member }, timeMs);
+    this.report(
+      member,
+      { eventName, detail: `${member} ${detail}`.trimEnd(), master: member, member },
+      timeMs,
+    );
   }
 
   /** Reports the steps that the nodes have logged since the last poll. */
@@ -148,10 +155,10 @@ export class LocalObserver extends Observer {
       for (const line of log?.newLines() ?? []) {
         const entry = readClusterLogLine(line, clock.utcOffsetMs(clock.nowMs()));
         if (entry === null) continue;
-        const { event: sign, detail, timeMs } = entry;
+        const { event: eventName, detail, timeMs } = entry;
         this.report(
           member,
-          detail === '' ? { sign, detail, member } : this.signOfNode(member, sign, detail),
+          detail === '' ? { eventName, detail, member } : this.eventOfNode(member, eventName, detail),
           timeMs,
         );
       }
@@ -166,28 +173,29 @@ export class LocalObserver extends Observer {
   }
 
   /** Converts a step for output, with names instead of node ids. Null for a step that was only inferred. */
-  sightingOf({ timeMs, observer, sign, detail }: LiveStep): Sighting | null {
+  observedStepOf({ timeMs, observer, eventName, detail }: LiveStep): ObservedStep | null {
     if (detail === null) return null;
     const nameOfNode = (id: string): string => {
       const [address] = [...this.views].find(([, view]) => view.get(id)?.flags.has('myself')) ?? [];
       return address === undefined ? id.slice(0, SHOWN_ID_LENGTH) : this.nameOf(address);
     };
     const named = this.discovery === null ? detail.replace(/[0-9a-z]{40}/, nameOfNode) : detail;
-    return { timeMs, observer: this.nameOf(observer), event: sign, detail: named };
+    return { timeMs, observer: this.nameOf(observer), event: eventName, detail: named };
   }
 
-  private look(): void {
+  private poll(): void {
     this.readLogs();
-    const isTurnOfAll = this.looks++ % PUBLISHING_FACTOR === 0;
-    for (const node of this.logs.keys()) if (isTurnOfAll || node.engine !== 'vedette') void this.ask(node);
+    const isTurnOfAll = this.pollCount++ % PUBLISHING_FACTOR === 0;
+    for (const node of this.logs.keys())
+      if (isTurnOfAll || node.engine !== 'vedette') void this.pollNode(node);
   }
 
-  private async ask(node: LocalMember): Promise<void> {
-    if (node.state !== 'running' || this.asked.has(node)) return;
-    this.asked.add(node);
+  private async pollNode(node: LocalMember): Promise<void> {
+    if (node.state !== 'running' || this.polled.has(node)) return;
+    this.polled.add(node);
     // A node that does not answer is stopping or starting. Its faults are reported elsewhere.
     const reply = await node.call('CLUSTER', 'NODES').catch(() => null);
-    this.asked.delete(node);
+    this.polled.delete(node);
     if (reply === null || this.timer === null) return;
     this.compare(
       formatAddress(node.announced),
@@ -202,7 +210,7 @@ export class LocalObserver extends Observer {
         .get(node)
         ?.get(itself?.id ?? '')
         ?.flags.has('slave') === true;
-    super.takeView(node, view);
+    super.updateView(node, view);
     if (wasReplica && itself?.masterId === null && itself.slots.length > 0)
       this.reportClient(
         'master',

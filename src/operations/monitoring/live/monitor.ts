@@ -3,18 +3,18 @@ import { EventEmitter } from 'eventemitter3';
 import type { HostAndPort } from '../../../client/address.js';
 import { STEPS } from '../../../failover/steps.js';
 import type { Timer } from '../../../base/platform/platform.js';
-import { Chronicle } from '../history/chronicle.js';
+import { HistoryCollector } from '../history/history-collector.js';
 import type { Failover, Step } from '../history/failovers.js';
 import { assess } from '../model/assess.js';
 import type { Status } from '../model/status.js';
-import { partsOf } from '../../../client/reply-text.js';
+import { splitAddress } from '../../../client/reply-text.js';
 import type { Probe, ProbePlatform } from '../reading/probe.js';
 import type { Reading } from '../reading/reading.js';
 import { Survey, type Target } from '../reading/survey.js';
 import { Observer } from './observer.js';
-import type { LiveStep } from './signs.js';
+import type { LiveStep } from './raw-events.js';
 
-const SHORTEST_ROUND_MS = 1000;
+const MIN_ROUND_MS = 1000;
 /** A round is longer with many instances, so that the cost stays the same. */
 const ROUND_MS_PER_MEMBER = 20;
 /** This many instances get a full reading in each round, in turn. */
@@ -39,7 +39,7 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
     target: Target,
     private readonly cli: readonly string[],
     observer?: Observer,
-    private readonly chronicle = new Chronicle(),
+    private readonly historyCollector = new HistoryCollector(),
   ) {
     super();
     const { mode } = target;
@@ -57,17 +57,17 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
   /** Resolves when all members have been read. */
   async start(): Promise<void> {
     this.status = assess(await this.survey.readAll(), this.cli);
-    await Promise.all([...this.survey.probes.values()].map((probe) => this.chronicle.fetch(probe)));
-    this.failovers = this.chronicle.failovers(this.survey.readings, this.status);
-    this.survey.on('reading', (probe, previous) => this.take(probe, previous));
+    await Promise.all([...this.survey.probes.values()].map((probe) => this.historyCollector.fetch(probe)));
+    this.failovers = this.historyCollector.failovers(this.survey.readings, this.status);
+    this.survey.on('reading', (probe, previous) => this.applyReading(probe, previous));
     this.survey.on('forgotten', ({ options }) => this.observer.forget(options.address));
-    this.observer.on('step', (step) => this.note(step));
+    this.observer.on('step', (step) => this.recordStep(step));
     this.observer.on('heard', (voter, isMessage) => {
       if (isMessage) this.readAllSoon();
       this.fetchHistory(voter);
     });
-    for (const probe of this.survey.probes.values()) this.take(probe, null);
-    this.planRound();
+    for (const probe of this.survey.probes.values()) this.applyReading(probe, null);
+    this.scheduleRound();
   }
 
   stop(): void {
@@ -79,74 +79,82 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
 
   /** The voters that respond. If a voter's host has restarted, its old subscription is dead without any sign of it. */
   private voters(): Map<string, HostAndPort> {
-    const answering = [...this.survey.probes].filter(
-      ([, { options, reading }]) => options.kind !== 'server' && reading?.answer,
+    const responding = [...this.survey.probes].filter(
+      ([, { options, reading }]) => options.kind !== 'server' && reading?.response,
     );
-    return new Map(answering.map(([address]) => [address, partsOf(address)]));
+    return new Map(responding.map(([address]) => [address, splitAddress(address)]));
   }
 
-  private tellsHistory(voter: string): boolean {
-    return this.survey.probes.get(voter)?.reading?.lastAnswer?.info.has('vedette_version') === true;
+  private reportsHistory(voter: string): boolean {
+    return this.survey.probes.get(voter)?.reading?.lastResponse?.info.has('vedette_version') === true;
   }
 
   /** Keeps the faults of masters, and the steps of instances that have no history of their own. */
-  private note({ sign, detail, member: _member, ...step }: LiveStep): void {
-    const epoch = this.epochOf(step, sign, detail);
+  private recordStep({ eventName, detail, member: _member, ...step }: LiveStep): void {
+    const epoch = this.epochOf(step, eventName, detail);
     const isKept =
       step.event === 'fault' || step.event === 'repaired'
         ? this.status.groups.some(({ master }) => master === step.master)
         : step.master !== '' &&
           step.text !== '' &&
           'told' in STEPS[step.event] &&
-          !this.tellsHistory(step.observer);
+          !this.reportsHistory(step.observer);
     if (!isKept) return;
     // In a history, the end of a fault is the end of its suspicion.
     const event = step.event === 'repaired' ? 'cleared' : step.event;
     const kept = { ...step, event, timeMs: Math.round(step.timeMs), epoch };
-    this.chronicle.add(kept, this.survey.probes.get(step.observer)?.reading ?? null);
+    this.historyCollector.add(kept, this.survey.probes.get(step.observer)?.reading ?? null);
     this.showFailovers();
   }
 
   /** A stock sentinel publishes the epoch of its election in a message of its own, just before the start. */
-  private epochOf({ observer, name, event }: Step, sign: string, detail: string | null): string | undefined {
+  private epochOf(
+    { observer, name, event }: Step,
+    eventName: string,
+    detail: string | null,
+  ): string | undefined {
     const { epochs } = this;
     const election = `${observer} ${name}`;
-    if (sign === '+new-epoch') epochs.set(observer, detail ?? undefined);
+    if (eventName === '+new-epoch') epochs.set(observer, detail ?? undefined);
     if (event === 'attempt-started') epochs.set(election, epochs.get(observer));
     return event === 'attempt-started' || event === 'elected' ? epochs.get(election) : undefined;
   }
 
   private fetchHistory(voter: string): void {
     const probe = this.survey.probes.get(voter);
-    if (probe === undefined || !this.tellsHistory(voter)) return;
-    this.plan(`history ${voter}`, 0, () => void this.chronicle.fetch(probe).then(() => this.showFailovers()));
+    if (probe === undefined || !this.reportsHistory(voter)) return;
+    this.schedule(
+      `history ${voter}`,
+      0,
+      () => void this.historyCollector.fetch(probe).then(() => this.showFailovers()),
+    );
   }
 
-  private planRound(): void {
+  private scheduleRound(): void {
     const { probes } = this.survey;
-    this.plan('round', Math.max(SHORTEST_ROUND_MS, probes.size * ROUND_MS_PER_MEMBER), () => {
+    this.schedule('round', Math.max(MIN_ROUND_MS, probes.size * ROUND_MS_PER_MEMBER), () => {
       const turns = Math.ceil(probes.size / FULL_READINGS);
       if (++this.rounds % FULL_READINGS === 0) this.survey.forgetUnnamed();
       [...probes.values()].forEach(
         (probe, index) => void this.survey.read(probe, (index + this.rounds) % turns !== 0),
       );
       this.observer.update();
-      this.planRound();
+      this.scheduleRound();
     });
   }
 
-  private take(probe: Probe, previous: Reading | null): void {
-    const { address, answer } = probe.reading!;
-    if (answer?.cluster) this.observer.takeView(address, answer.cluster.nodes);
-    if (Boolean(previous?.answer) !== Boolean(answer)) {
+  private applyReading(probe: Probe, previous: Reading | null): void {
+    const { address, response } = probe.reading!;
+    if (response?.cluster) this.observer.updateView(address, response.cluster.nodes);
+    if (Boolean(previous?.response) !== Boolean(response)) {
       // The other instances may know why this one has stopped responding.
-      if (answer === null) this.readAllSoon();
+      if (response === null) this.readAllSoon();
       else this.fetchHistory(address);
       this.observer.update();
       // A suspicion is shown only while the master does not answer.
       this.showFailovers();
     }
-    this.plan('status', SETTLING_MS.status + this.survey.probes.size, () => {
+    this.schedule('status', SETTLING_MS.status + this.survey.probes.size, () => {
       this.status = assess(this.survey.readings, this.cli);
       this.emit('status');
     });
@@ -154,20 +162,20 @@ export class Monitor extends EventEmitter<{ status: []; failovers: [] }> {
 
   readAllSoon(): void {
     const { probes } = this.survey;
-    this.plan('all', SETTLING_MS.status + 3 * probes.size, () =>
+    this.schedule('all', SETTLING_MS.status + 3 * probes.size, () =>
       probes.forEach((probe) => void this.survey.read(probe, true)),
     );
   }
 
   private showFailovers(): void {
-    this.plan('failovers', SETTLING_MS.failovers, () => {
-      this.failovers = this.chronicle.failovers(this.survey.readings, this.status);
+    this.schedule('failovers', SETTLING_MS.failovers, () => {
+      this.failovers = this.historyCollector.failovers(this.survey.readings, this.status);
       this.emit('failovers');
     });
   }
 
   /** Runs work after a delay, unless work of that name is waiting already. */
-  private plan(name: string, delayMs: number, work: () => void): void {
+  private schedule(name: string, delayMs: number, work: () => void): void {
     if (this.isStopped || this.timers.has(name)) return;
     const run = (): void => {
       this.timers.delete(name);

@@ -5,19 +5,19 @@ import type { ClientPlatform } from '../../../client/connection.js';
 import type { Credentials } from '../../../client/credentials.js';
 import { FailoverSubscriptions } from '../../../client/failover-subscriptions.js';
 import type { Platform } from '../../../base/platform/platform.js';
-import { FAILOVER_CHANNEL } from '../../../base/resp/observers.js';
+import { FAILOVER_CHANNEL } from '../../../base/resp/well-known-names.js';
 import { printable } from '../../../client/reply-text.js';
 import type { Mode } from '../reading/reading.js';
 import {
   SENTINEL_CHANNELS,
-  signAbout,
-  signOfMessage,
-  signsBetween,
+  eventAbout,
+  eventOfMessage,
+  eventsBetween,
   stepOf,
   type LiveStep,
   type Nodes,
-  type Sign,
-} from './signs.js';
+  type RawEvent,
+} from './raw-events.js';
 
 const SUBSCRIBING_LIMIT_MS = 10_000;
 const RETRY_DELAY_MS = 200;
@@ -58,7 +58,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
       pingIntervalMs: null,
       retryDelayMs: RETRY_DELAY_MS,
       servers: () => [...observed.voters().values()],
-      onHint: (server, channel, payload) => this.hear(this.voterAt(server), channel, printable(payload)),
+      onHint: (server, channel, payload) => this.onMessage(this.voterAt(server), channel, printable(payload)),
       onListening: (server) => this.emit('heard', this.voterAt(server), false),
     });
   }
@@ -73,12 +73,12 @@ export class Observer extends EventEmitter<ObserverEvents> {
   }
 
   /** Reports the changes since the node's last view. */
-  takeView(node: string, view: Nodes): void {
+  updateView(node: string, view: Nodes): void {
     const before = this.views.get(node);
     this.views.set(node, view);
     if (before === undefined || before === view) return;
-    for (const sign of signsBetween(before, view))
-      if (sign.sign !== 'pfail' || !this.publishing.has(node)) this.report(node, sign);
+    for (const eventName of eventsBetween(before, view))
+      if (eventName.eventName !== 'pfail' || !this.publishing.has(node)) this.report(node, eventName);
   }
 
   /** Forgets a node that has left the cluster. */
@@ -87,22 +87,22 @@ export class Observer extends EventEmitter<ObserverEvents> {
     this.publishing.delete(node);
   }
 
-  report(observer: string, sign: Sign, timeMs = this.platform.clock.nowMs()): void {
-    this.emit('step', stepOf(sign, observer, timeMs));
+  report(observer: string, eventName: RawEvent, timeMs = this.platform.clock.nowMs()): void {
+    this.emit('step', stepOf(eventName, observer, timeMs));
   }
 
   /** Builds an event with a node's id in its detail, from the observing node's view of that node. */
-  protected signOfNode(observer: string, sign: string, detail: string): Sign {
+  protected eventOfNode(observer: string, eventName: string, detail: string): RawEvent {
     const node = this.views.get(observer)?.get(detail);
-    return node === undefined ? { sign, detail } : signAbout(node, sign, detail);
+    return node === undefined ? { eventName, detail } : eventAbout(node, eventName, detail);
   }
 
-  private hear(voter: string, channel: string, payload: string): void {
+  private onMessage(voter: string, channel: string, payload: string): void {
     this.emit('heard', voter, true);
-    if (channel !== FAILOVER_CHANNEL) return this.report(voter, signOfMessage(channel, payload));
+    if (channel !== FAILOVER_CHANNEL) return this.report(voter, eventOfMessage(channel, payload));
     this.publishing.add(voter);
     const [event, id = ''] = payload.split(' ');
-    if (event === '+pfail') this.report(voter, this.signOfNode(voter, 'pfail', id));
+    if (event === '+pfail') this.report(voter, this.eventOfNode(voter, 'pfail', id));
   }
 
   private voterAt(server: HostAndPort): string {

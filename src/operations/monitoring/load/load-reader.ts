@@ -5,15 +5,22 @@ import { enumerated } from '../../../base/text/format.js';
 import { nameOfServer, type Status } from '../model/status.js';
 import { printableData } from '../../../client/reply-text.js';
 import type { Survey } from '../reading/survey.js';
-import { KeySearch } from './key-search.js';
+import { KeySearch } from './largest-key-search.js';
 import type { Load, SlowCommand } from './load.js';
 import { ratesOf } from './rates.js';
-import { askAllInfo, askClients, askSlowLog, dataProbes, type Sample, type SlowEntry } from './sample.js';
+import {
+  queryAllInfo,
+  queryClients,
+  querySlowLog,
+  dataProbes,
+  type Sample,
+  type SlowEntry,
+} from './sample.js';
 
 /** Rates need two samples this far apart. Requests within this time get the same result. */
-const SHORTEST_PERIOD_MS = 1000;
-const LONGEST_PERIOD_MS = 10_000;
-const MOST_SLOW_COMMANDS = 128;
+const MIN_PERIOD_MS = 1000;
+const MAX_PERIOD_MS = 10_000;
+const MAX_SLOW_COMMANDS = 128;
 
 type Figures = Omit<Load, 'largestKeys' | 'showsKeys'>;
 
@@ -31,7 +38,7 @@ export class LoadReader {
 
   async read(): Promise<Load> {
     if (this.latest === null || this.nowMs >= this.latest.untilMs) {
-      const expire = (): void => void (latest.untilMs = this.nowMs + SHORTEST_PERIOD_MS);
+      const expire = (): void => void (latest.untilMs = this.nowMs + MIN_PERIOD_MS);
       const latest = { figures: this.measure().finally(expire), untilMs: Infinity };
       this.latest = latest;
     }
@@ -54,13 +61,13 @@ export class LoadReader {
   }
 
   private async measure(): Promise<Figures> {
-    this.samples = this.samples.filter(({ atMs }) => this.nowMs - atMs <= LONGEST_PERIOD_MS);
+    this.samples = this.samples.filter(({ atMs }) => this.nowMs - atMs <= MAX_PERIOD_MS);
     if (this.samples.length === 0) {
       await this.takeSample([]);
-      await delay(this.platform.timers, SHORTEST_PERIOD_MS);
+      await delay(this.platform.timers, MIN_PERIOD_MS);
     }
     const notes: string[] = [];
-    const slowLog = (await this.takeSample(notes)) ?? (await this.askServersForSlowLogs(notes));
+    const slowLog = (await this.takeSample(notes)) ?? (await this.querySlowLogs(notes));
     return {
       timeMs: this.platform.clock.nowMs(),
       ...ratesOf(this.samples),
@@ -74,39 +81,39 @@ export class LoadReader {
     const { survey, status } = this.topology;
     const atMs = this.nowMs;
     const silent: string[] = [];
-    const answers = dataProbes(survey, status).map(async (probe) => {
+    const responses = dataProbes(survey, status).map(async (probe) => {
       const name = nameOfServer(status, probe.options.address);
-      const [info, clients] = await Promise.all([askAllInfo(probe), askClients(probe)]);
+      const [info, clients] = await Promise.all([queryAllInfo(probe), queryClients(probe)]);
       if (info === null) silent.push(name);
       return info === null ? [] : [{ name, atMs: this.nowMs, info, clients }];
     });
-    const members = await survey.target.askMembersLoad?.();
-    const servers = (await Promise.all(answers)).flat();
+    const members = await survey.target.queryMembersLoad?.();
+    const servers = (await Promise.all(responses)).flat();
     this.samples.push({ atMs, servers, waits: members?.waits ?? [] });
-    const untold = servers.filter(({ clients }) => clients === null).map(({ name }) => name);
+    const unreported = servers.filter(({ clients }) => clients === null).map(({ name }) => name);
     if (silent.length > 0) notes.push(`No statistics from ${enumerated(silent)}.`);
-    if (untold.length > 0)
+    if (unreported.length > 0)
       notes.push(
-        `The clients of ${enumerated(untold)} are missing: they need Vedette's CLIENT LIST SOURCES.`,
+        `The clients of ${enumerated(unreported)} are missing: they need Vedette's CLIENT LIST SOURCES.`,
       );
     for (const note of members?.notes ?? []) notes.push(note);
     return members?.slowLog ?? null;
   }
 
-  private async askServersForSlowLogs(notes: string[]): Promise<SlowEntry[]> {
+  private async querySlowLogs(notes: string[]): Promise<SlowEntry[]> {
     const { survey, status } = this.topology;
-    const probes = dataProbes(survey, status).filter(({ reading }) => reading?.answer);
+    const probes = dataProbes(survey, status).filter(({ reading }) => reading?.response);
     const names = probes.map(({ options }) => nameOfServer(status, options.address));
     const logs = await Promise.all(
-      probes.map((probe, at) => askSlowLog(probe, names[at], MOST_SLOW_COMMANDS)),
+      probes.map((probe, at) => querySlowLog(probe, names[at], MAX_SLOW_COMMANDS)),
     );
-    const untold = names.filter((_, at) => logs[at] === null);
-    if (untold.length > 0)
-      notes.push(`The slow log of ${enumerated(untold)} is missing: it needs SLOWLOG GET.`);
+    const unreported = names.filter((_, at) => logs[at] === null);
+    if (unreported.length > 0)
+      notes.push(`The slow log of ${enumerated(unreported)} is missing: it needs SLOWLOG GET.`);
     return logs
       .flatMap((log) => log ?? [])
       .sort((a, b) => b.atSeconds - a.atSeconds)
-      .slice(0, MOST_SLOW_COMMANDS);
+      .slice(0, MAX_SLOW_COMMANDS);
   }
 }
 

@@ -1,6 +1,6 @@
 /** The texts and tables for the load, which the terminal and the dashboard share. Pure. */
 import { enumerated, formatBytes, formatDuration } from '../../../base/text/format.js';
-import type { LargestKeys, Load, Memory, SlowCommand, Waits } from './load.js';
+import type { LargestKeys, Load, Memory, SlowCommand, Latencies } from './load.js';
 
 export interface Table {
   /** The first column is the `subject`. It has the text of clients, which may be long. */
@@ -106,20 +106,20 @@ export function evictionText({ keys, policy, limitBytes, evictedKeys, evictionsP
   return `${count} Evicted by ${policy}: ${formatCount(evictionsPerSecond)} per second, ${formatCount(evictedKeys)} in total.`;
 }
 
-export function waitText(waits: Waits): string {
+export function latencyText(waits: Latencies): string {
   const total = waits.buckets.reduce((sum, { commands }) => sum + commands, 0);
   if (total === 0) return 'The proxies have had no traffic.';
-  const [half, most, all] = [0.5, 0.99, 1].map((share) => {
+  const [half, p99, all] = [0.5, 0.99, 1].map((share) => {
     let seen = 0;
     return bucketText(
       waits,
       waits.buckets.findIndex(({ commands }) => (seen += commands) >= total * share),
     );
   });
-  return `50% ${half}, 99% ${most}, ${all.startsWith('over') ? 'some' : 'all'} ${all}.`;
+  return `50% ${half}, 99% ${p99}, ${all.startsWith('over') ? 'some' : 'all'} ${all}.`;
 }
 
-export function bucketText({ buckets }: Waits, index: number): string {
+export function bucketText({ buckets }: Latencies, index: number): string {
   const { upToMs } = buckets[index];
   return upToMs === null
     ? `over ${formatShortTime(buckets[index - 1].upToMs!)}`

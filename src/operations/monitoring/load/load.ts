@@ -9,7 +9,7 @@ export interface Load {
   /** The clients of all servers, the busiest first. */
   readonly clients: readonly (Work & ClientSource)[];
   /** The latencies at the proxies of `vedette serve`; null for other topologies. */
-  readonly waits: Waits | null;
+  readonly waits: Latencies | null;
   /** The memory use of each master. */
   readonly memory: readonly Memory[];
   /** The slow commands, newest first. */
@@ -36,7 +36,7 @@ export interface ClientSource {
   readonly connections: number;
 }
 
-export interface Waits {
+export interface Latencies {
   readonly proxies: number;
   /** Each command is in one bucket. The last one has no limit. */
   readonly buckets: readonly { readonly upToMs: number | null; readonly commands: number }[];

@@ -1,11 +1,11 @@
 /** Turns samples into rates. A server that has restarted, changed its role or reset its counters counts from then on. Pure. */
 import { keyCountIn } from '../../../client/info.js';
-import { WAIT_LIMITS_MS } from '../../../proxy/waits.js';
+import { LATENCY_BUCKETS_MS } from '../../../proxy/latencies.js';
 import { numberIn } from '../../../client/reply-text.js';
-import type { Load, Memory, Waits, Work } from './load.js';
+import type { Load, Memory, Latencies, Work } from './load.js';
 import { commandsIn, type Counts, type Sample, type ServerSample } from './sample.js';
 
-const MOST_ROWS = 20;
+const MAX_ROWS = 20;
 
 interface Period {
   readonly from: ServerSample;
@@ -30,7 +30,7 @@ export function ratesOf(
       const [{ host, name, user }] = rows;
       return { host, name, user, connections: rows.reduce((sum, row) => sum + row.connections, 0), ...work };
     }),
-    waits: waitsIn(samples),
+    waits: latenciesIn(samples),
     memory: ofMasters.map(memoryOf),
   };
 }
@@ -73,16 +73,16 @@ function busiest<Row extends Counts>(
   return [...sums.values()]
     .filter(({ work }) => work.callsPerSecond > 0)
     .sort(({ work: a }, { work: b }) => b.busyShare - a.busyShare || b.callsPerSecond - a.callsPerSecond)
-    .slice(0, MOST_ROWS);
+    .slice(0, MAX_ROWS);
 }
 
-function waitsIn(samples: readonly Sample[]): Waits | null {
+function latenciesIn(samples: readonly Sample[]): Latencies | null {
   const { waits } = samples.at(-1)!;
   if (waits.length === 0) return null;
   const first = new Map(
     samples.toReversed().flatMap((each) => each.waits.map(({ id, counts }) => [id, counts])),
   );
-  const buckets = [...WAIT_LIMITS_MS, null].map((upToMs, index) => ({
+  const buckets = [...LATENCY_BUCKETS_MS, null].map((upToMs, index) => ({
     upToMs,
     commands: waits.reduce(
       (sum, { id, counts }) => sum + Math.max(0, counts[index] - first.get(id)![index]),

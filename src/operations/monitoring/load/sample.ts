@@ -2,11 +2,11 @@
 import { fieldsOfValue } from '../../../client/info.js';
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
-import type { ProxyWaits } from '../../../proxy/waits.js';
+import type { ProxyLatencyTracker } from '../../../proxy/latencies.js';
 import type { Status } from '../model/status.js';
 import { fieldsOfLines, numberIn, printableData, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
-import { elementsOf } from '../reading/questions.js';
+import { elementsOf } from '../reading/instance-queries.js';
 import type { Survey } from '../reading/survey.js';
 import type { ClientSource } from './load.js';
 
@@ -28,7 +28,7 @@ export interface SlowEntry {
 
 /** The part of the load that the members of `vedette serve` know. */
 export interface MembersLoad {
-  readonly waits: readonly ProxyWaits[];
+  readonly waits: readonly ProxyLatencyTracker[];
   /** The group's slow log; null if no member has reported it. */
   readonly slowLog: readonly SlowEntry[] | null;
   readonly notes: readonly string[];
@@ -46,7 +46,7 @@ export interface ServerSample {
 export interface Sample {
   readonly atMs: number;
   readonly servers: readonly ServerSample[];
-  readonly waits: readonly ProxyWaits[];
+  readonly waits: readonly ProxyLatencyTracker[];
 }
 
 const SOURCE_LINE = /^(host=(.*) name=([^ ]*) user=([^ ]*)) connections=(\d+) cmds=(\d+) usec=(\d+)$/gm;
@@ -57,14 +57,14 @@ export function dataProbes({ probes }: Survey, { members }: Status): Probe[] {
 }
 
 /** All of a server's INFO; null if it does not respond. The probe's next reading shows why. */
-export async function askAllInfo(probe: Probe): Promise<Fields | null> {
-  const reply = await answerOf(probe, 'INFO', 'all');
+export async function queryAllInfo(probe: Probe): Promise<Fields | null> {
+  const reply = await replyOf(probe, 'INFO', 'all');
   return typeof reply === 'string' ? fieldsOfLines(reply) : null;
 }
 
-export async function askClients(probe: Probe): Promise<ServerSample['clients']> {
-  if (probe.reading?.answer?.info.has('vedette_version') !== true) return null;
-  const reply = await answerOf(probe, 'CLIENT', 'LIST', 'SOURCES');
+export async function queryClients(probe: Probe): Promise<ServerSample['clients']> {
+  if (probe.reading?.response?.info.has('vedette_version') !== true) return null;
+  const reply = await replyOf(probe, 'CLIENT', 'LIST', 'SOURCES');
   if (typeof reply !== 'string') return null;
   return new Map(
     [...reply.matchAll(SOURCE_LINE)].map(([, source, ...fields]) => {
@@ -76,8 +76,12 @@ export async function askClients(probe: Probe): Promise<ServerSample['clients']>
 }
 
 /** A server's slow log; null if it does not report it. */
-export async function askSlowLog(probe: Probe, server: string, most: number): Promise<SlowEntry[] | null> {
-  const reply = await answerOf(probe, 'SLOWLOG', 'GET', String(most));
+export async function querySlowLog(
+  probe: Probe,
+  server: string,
+  maxEntries: number,
+): Promise<SlowEntry[] | null> {
+  const reply = await replyOf(probe, 'SLOWLOG', 'GET', String(maxEntries));
   if (!Array.isArray(reply)) return null;
   return elementsOf(reply)
     .map(elementsOf)
@@ -93,8 +97,8 @@ export async function askSlowLog(probe: Probe, server: string, most: number): Pr
 }
 
 /** Sends a command, except to a server that is known to be unresponsive, so that it delays nothing. */
-export async function answerOf(probe: Probe, ...args: string[]): Promise<Reply> {
-  const reply = probe.reading?.answer ? await probe.askIfAllowed(args) : null;
+export async function replyOf(probe: Probe, ...args: string[]): Promise<Reply> {
+  const reply = probe.reading?.response ? await probe.requestIfAllowed(args) : null;
   return reply instanceof ReplyError || isError(reply) ? null : reply;
 }
 

@@ -3,18 +3,18 @@
  * (`findings/`, `diagnoses/`, `causes/`), and what to do (`advice/`). Pure.
  */
 import type { Readings } from '../reading/reading.js';
-import { Shell } from './advice/shell.js';
-import { absentInstances } from './causes/absences.js';
+import { AdviceWriter } from './advice/advice-writer.js';
+import { absentInstances } from './causes/down-instances.js';
 import { causesOf, rootsIn } from './causes/causes.js';
-import { outlookOf } from './causes/outlook.js';
+import { availabilitySummaryOf } from './causes/availability-summary.js';
 import { clusterTopology } from './cluster-topology.js';
 import { DIAGNOSES } from './diagnoses/diagnoses.js';
 import { withResyncWarnings } from './diagnoses/lost-history.js';
 import { exposureOf } from './exposure.js';
 import { COMMON_RULES, MANUAL_RULES, STANDALONE_RULES } from './findings/findings.js';
-import { sceneOf, statusOf } from './scene.js';
+import { assessmentContextOf, statusOf } from './assessment.js';
 import { sentinelTopology } from './sentinel-topology.js';
-import { assessGroup } from './served/assess-group.js';
+import { assessGroup } from './managed/assess-group.js';
 import type { Status } from './status.js';
 import { nameAt, type Topology } from './topology.js';
 import { rememberedTopology, standaloneTopology } from './unwatched-topology.js';
@@ -22,16 +22,18 @@ import { rememberedTopology, standaloneTopology } from './unwatched-topology.js'
 /** @param cli the start of a vedette-cli command line for these instances, with their TLS options */
 export function assess(readings: Readings, cli: readonly string[]): Status {
   if (readings.group !== undefined) return assessGroup(readings.group, readings, cli);
-  const scene = sceneOf(readings, topologyOf(readings), new Shell(cli, readings));
+  const context = assessmentContextOf(readings, topologyOf(readings), new AdviceWriter(cli, readings));
   const rules =
     readings.mode === 'standalone' ? STANDALONE_RULES : [...COMMON_RULES, ...MANUAL_RULES, ...DIAGNOSES];
   const observations = withResyncWarnings(
-    rules.flatMap((rule) => [...rule(scene)]),
-    scene,
+    rules.flatMap((rule) => [...rule(context)]),
+    context,
   );
-  const causes = causesOf(rootsIn(scene, observations, absentInstances(scene)), nameAt);
-  const status = statusOf(scene, observations, causes, (health) => outlookOf(scene, health, causes));
-  return { ...status, exposure: status.health === 'healthy' ? exposureOf(scene) : undefined };
+  const causes = causesOf(rootsIn(context, observations, absentInstances(context)), nameAt);
+  const status = statusOf(context, observations, causes, (health) =>
+    availabilitySummaryOf(context, health, causes),
+  );
+  return { ...status, exposure: status.health === 'healthy' ? exposureOf(context) : undefined };
 }
 
 export function topologyOf(readings: Readings): Topology {

@@ -1,14 +1,14 @@
 /** The expiry times of an instance's certificates. Pure. */
 import { numberIn, type Fields } from '../../../client/reply-text.js';
 
-export interface CertificateEnd {
+export interface CertificateExpiry {
   readonly use: string;
   readonly leftMs: number;
 }
 
 /** The certificates that Vedette and Valkey list in INFO. Redis does not list its own. */
-export function certificateEnds(info: Fields, nowMs: number): CertificateEnd[] {
-  const ends: CertificateEnd[] = [];
+export function certificateExpiries(info: Fields, nowMs: number): CertificateExpiry[] {
+  const ends: CertificateExpiry[] = [];
   for (let index = 0; info.has(`certificate${index}`); index++) {
     const [, use = '', until = ''] =
       /^use=(\w+),valid_until=([^,]*)/.exec(info.get(`certificate${index}`)!) ?? [];

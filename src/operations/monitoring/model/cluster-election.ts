@@ -33,13 +33,13 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
     const support = supportersOf(replica).length;
     const isCutOff = support < votes.needed && votes.working >= votes.needed;
     const refusal =
-      ownRefusal(replica, group) ??
+      selfRefusal(replica, group) ??
       (isCutOff
         ? `it reaches ${counted(support, 'master')} that would vote`
         : missingConsent(replica, group, lost));
     return {
       ...replica.facts,
-      handicap: numberIn(replica.info, 'durable_handicap') ?? 0,
+      electionPenalty: numberIn(replica.info, 'durable_handicap') ?? 0,
       suspected: replica.facts.suspected || lost.has(replica),
       dataGeneration: isVedette(replica) ? replica.facts.dataGeneration : 1,
       promotionRefused: refusal ?? replica.facts.promotionRefused,
@@ -50,8 +50,10 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
   // Chance decides between replicas with the same data.
   const winners = ranking.ranked
     .filter(
-      ({ offset, isInPreferredZone, handicap }) =>
-        offset === best.offset && handicap === best.handicap && isInPreferredZone === best.isInPreferredZone,
+      ({ offset, isInPreferredZone, electionPenalty }) =>
+        offset === best.offset &&
+        electionPenalty === best.electionPenalty &&
+        isInPreferredZone === best.isInPreferredZone,
     )
     .map(({ name }) => replicas.find(({ address }) => address === name)!);
   return {
@@ -62,7 +64,7 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
       (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
     ),
     delays: replicas
-      .filter((replica) => !lost.has(replica) && ownRefusal(replica, group) === null)
+      .filter((replica) => !lost.has(replica) && selfRefusal(replica, group) === null)
       .filter((replica) => supportersOf(replica).length < votes.needed)
       .flatMap((member) => {
         const harm = harmOfCutOff(member, group);
@@ -71,7 +73,7 @@ export function clusterElection(group: Group, lost: ReadonlySet<Peer>): Election
     losesSight: () => false,
     doubts: [
       ...replicas
-        .filter(({ isAlive, isSuspected, answer }) => isAlive && !isSuspected && answer === null)
+        .filter(({ isAlive, isSuspected, response }) => isAlive && !isSuspected && response === null)
         .map((replica) => ({
           text: `whether ${replica.name} would take over`,
           members: [replica],
@@ -95,9 +97,9 @@ function harmOfCutOff(replica: Candidate, { limits }: Group): string | null {
   return limits.membersOnly ? 'it keeps the others from winning if it alone has the last write' : null;
 }
 
-function ownRefusal(replica: Candidate, { limits }: Group): string | null {
-  const { answer, facts, info } = replica;
-  if (answer?.cluster?.myself.flags.has('nofailover')) return 'cluster-replica-no-failover is set';
+function selfRefusal(replica: Candidate, { limits }: Group): string | null {
+  const { response, facts, info } = replica;
+  if (response?.cluster?.myself.flags.has('nofailover')) return 'cluster-replica-no-failover is set';
   const absence = whyNodeIsAbsent(replica);
   if (absence !== null) return `it ${absence}`;
   const setting = (name: string, fallback: number): number => numberSetting(replica, name) ?? fallback;
@@ -115,12 +117,14 @@ function ownRefusal(replica: Candidate, { limits }: Group): string | null {
 
 function doubtsAbout(winner: Peer, supporters: readonly Peer[], needed: number): Doubt[] {
   const doubts: Doubt[] = [];
-  const unheard = supporters.filter(({ answer }) => answer === null);
+  const unheard = supporters.filter(({ response }) => response === null);
   if (supporters.length >= needed && supporters.length - unheard.length < needed)
     doubts.push({ text: 'whether enough masters would vote', members: unheard, isDecisive: true });
   // Stock nodes cannot be checked, and their clusters could never be healthy if the verdict depended on that.
-  const unasked = [winner, ...supporters].filter((node) => node.answer !== null && fileCheck(node) === null);
-  if (unasked.length > 0)
-    doubts.push({ text: 'whether the nodes can save their files', members: unasked, isDecisive: false });
+  const unverified = [winner, ...supporters].filter(
+    (node) => node.response !== null && fileCheck(node) === null,
+  );
+  if (unverified.length > 0)
+    doubts.push({ text: 'whether the nodes can save their files', members: unverified, isDecisive: false });
   return doubts;
 }

@@ -7,7 +7,7 @@ import { listed } from '../../../base/text/format.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import {
   isResponding,
-  type Answer,
+  type InstanceResponse,
   type ClusterView,
   type Reading,
   type Readings,
@@ -16,8 +16,8 @@ import { CLUSTER_DEFAULTS } from './cluster-election.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-facts.js';
 import {
-  answersById,
-  commonest,
+  responsesById,
+  mostCommon,
   compareAddresses,
   isVedette,
   nameAt,
@@ -33,9 +33,9 @@ import {
 const FAILOVER_MS = { fast: 100, vedette: 1000, stock: 1700 };
 /** Gossip carries PONG times from other clocks, and nodes accept those that are up to this far ahead. */
 const CLOCK_ERROR_MS = 500;
-const DURABLE_PATIENCE_MS = 1000;
+const DURABLE_AGREEMENT_MS = 1000;
 /** A longer silence is bogus: a node that has never heard from another reports a time in 1970. */
-const LONGEST_SILENCE_MS = 10 * 365 * 24 * 60 * 60 * 1000;
+const MAX_SILENCE_MS = 10 * 365 * 24 * 60 * 60 * 1000;
 const NO_OWNER = -1;
 
 interface Node extends Server {
@@ -56,7 +56,7 @@ export function clusterTopology(
   const firstSlot = ({ id }: Node): number => parseInt(ranges.get(id)![0]);
   masters.sort((a, b) => firstSlot(a) - firstSlot(b));
   const deposed = nodes.filter(
-    ({ id, line, answer }) => answer !== null && line.slots.length > 0 && !ranges.has(id),
+    ({ id, line, response }) => response !== null && line.slots.length > 0 && !ranges.has(id),
   );
   const groups = masters.map((master) => {
     const [first, ...further] = ranges.get(master.id)!;
@@ -85,11 +85,11 @@ function overlap(a: readonly string[], b: readonly string[]): boolean {
 }
 
 function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): Node[] {
-  const answering = answersById(byAddress.values());
+  const responding = responsesById(byAddress.values());
   // The newest views come first.
-  const answers = [...answering.values()].map(({ answer }) => answer).sort((a, b) => b.atMs - a.atMs);
-  const views = answers.map(({ cluster }) => cluster!);
-  const usualOwners = commonest(views.map(({ owners }) => owners));
+  const responses = [...responding.values()].map(({ response }) => response).sort((a, b) => b.atMs - a.atMs);
+  const views = responses.map(({ cluster }) => cluster!);
+  const usualOwners = mostCommon(views.map(({ owners }) => owners));
   const lines = new Map<string, NodeView>();
   const suspicions = new Map<string, number>();
   // While no node answers, the last views still show which nodes there are.
@@ -102,28 +102,28 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
     suspicions.set(id, (suspicions.get(id) ?? 0) + 1);
   const nodes = [...lines.values()].map((known): Node => {
     const { id } = known;
-    const own = answering.get(id);
-    const answer = own?.answer ?? null;
-    const line = answer?.cluster?.myself ?? known;
+    const own = responding.get(id);
+    const response = own?.response ?? null;
+    const line = response?.cluster?.myself ?? known;
     const announced = known.address ?? line.address;
     const address = announced === null ? (own?.address ?? `${id.slice(0, 8)}:0`) : formatAddress(announced);
     const reading = byAddress.get(address);
-    const isReplaced = answer === null && reading?.problem !== undefined && reading.problem === null;
+    const isReplaced = response === null && reading?.problem !== undefined && reading.problem === null;
     const text = announced === null ? 'its address is not known' : 'another node has its address';
-    const hasNoAddress = answer === null && (announced === null || isReplaced);
+    const hasNoAddress = response === null && (announced === null || isReplaced);
     const problem = hasNoAddress
       ? { kind: 'unexpected' as const, text, sinceMs: 0 }
       : (reading?.problem ?? null);
     const suspecting = suspicions.get(id) ?? 0;
     const mayRun = !hasNoAddress && suspecting < majorityOf(views.length);
-    const hasEnded = problem?.kind === 'refused' && (reading?.lastAnswer ?? null) !== null;
+    const hasEnded = problem?.kind === 'refused' && (reading?.lastResponse ?? null) !== null;
     // A node that hangs keeps its connections, so only a later reply to another node proves that it runs.
     const isVouchedFor =
       problem?.kind === 'silent'
         ? views.some(({ heardMs }) => (heardMs.get(id) ?? 0) > problem.sinceMs + CLOCK_ERROR_MS)
-        : !hasEnded && isLinked(id, answers, problem?.sinceMs ?? 0);
+        : !hasEnded && isLinked(id, responses, problem?.sinceMs ?? 0);
     const heardMs = maxOf(views.map((view) => view.heardMs.get(id) ?? -Infinity)) + clockShiftMs;
-    const contactsMs = answers.flatMap((each) => {
+    const contactsMs = responses.flatMap((each) => {
       const contactMs = each.cluster!.heardMs.get(id) ?? -Infinity;
       return isAfterStart(each, contactMs) ? contactMs + clockShiftMs : [];
     });
@@ -132,18 +132,18 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
       name: nameOf({ address, hostname: line.hostname }),
       id,
       line,
-      answer,
-      lastAnswer: answer ?? (hasNoAddress ? null : (reading?.lastAnswer ?? null)),
+      response,
+      lastResponse: response ?? (hasNoAddress ? null : (reading?.lastResponse ?? null)),
       problem,
-      isAlive: answer !== null || isResponding(problem) || (mayRun && isVouchedFor),
-      isSuspected: suspecting >= majorityOf(views.length - Number(answer !== null)),
+      isAlive: response !== null || isResponding(problem) || (mayRun && isVouchedFor),
+      isSuspected: suspecting >= majorityOf(views.length - Number(response !== null)),
       observedMs: (own ?? reading)?.observedMs ?? null,
       lostMs: lostMsOf(hasNoAddress ? undefined : reading, contactsMs),
-      lastHeardMs: heardMs > timeMs - LONGEST_SILENCE_MS ? Math.round(heardMs) : null,
+      lastHeardMs: heardMs > timeMs - MAX_SILENCE_MS ? Math.round(heardMs) : null,
       hostname: line.hostname,
       epoch: line.configEpoch,
       disagreement: null,
-      info: answer?.info ?? new Map(),
+      info: response?.info ?? new Map(),
     };
   });
   return nodes.sort((a, b) => compareAddresses(a.address, b.address));
@@ -151,21 +151,23 @@ function nodesIn({ byAddress, clockShiftMs, timeMs }: Readings, nameOf: Namer): 
 
 /** The last known views of the nodes, newest first. */
 function lastViewsIn(readings: Iterable<Reading>): ClusterView[] {
-  return [...readings].flatMap(({ lastAnswer }) => lastAnswer?.cluster ?? []).sort((a, b) => b.atMs - a.atMs);
+  return [...readings]
+    .flatMap(({ lastResponse }) => lastResponse?.cluster ?? [])
+    .sort((a, b) => b.atMs - a.atMs);
 }
 
 /**
  * Whether the first node that has shown its view since `sinceMs` has a link to this one. A stock node shows each connection attempt as a
  * link, so this node's replicas must not have lost theirs either.
  */
-function isLinked(id: string, answers: readonly Answer[], sinceMs: number): boolean {
-  const witness = answers.find(({ cluster }) => cluster!.atMs >= sinceMs && cluster!.nodes.has(id));
-  const replicas = answers.filter(({ cluster }) => cluster!.myself.masterId === id);
+function isLinked(id: string, responses: readonly InstanceResponse[], sinceMs: number): boolean {
+  const witness = responses.find(({ cluster }) => cluster!.atMs >= sinceMs && cluster!.nodes.has(id));
+  const replicas = responses.filter(({ cluster }) => cluster!.myself.masterId === id);
   const isLost =
     replicas.length > 0 && replicas.every(({ info }) => info.get('master_link_status') === 'down');
   const line = witness?.cluster!.nodes.get(id);
   // With shard elections other shards ping a node rarely, so their links outlast its machine.
-  const master = answers.find(({ cluster }) => cluster!.myself.id === line?.masterId);
+  const master = responses.find(({ cluster }) => cluster!.myself.id === line?.masterId);
   const isSuspected = master?.cluster!.suspects.some((suspect) => suspect.id === id) === true;
   return line?.isConnected === true && !isLost && !isSuspected;
 }
@@ -191,14 +193,14 @@ function slotOwners(nodes: readonly Node[]): { ranges: Map<string, string[]>; un
 
 function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, readonly string[]>): Node[] {
   const byId = new Map(nodes.map((node) => [node.id, node]));
-  const usualOwners = commonest(nodes.flatMap(({ answer }) => answer?.cluster?.owners ?? []));
+  const usualOwners = mostCommon(nodes.flatMap(({ response }) => response?.cluster?.owners ?? []));
   const differenceOf = ({ myself, owners, suspects }: ClusterView): string | null => {
     if (myself.slots.length > 0 && !ranges.has(myself.id))
       return 'claims slots that another master has taken';
     if (owners !== usualOwners) return 'reports different slot owners';
     const wronged = suspects
       .flatMap(({ id }) => byId.get(id) ?? [])
-      .filter((node) => node.answer && !node.isSuspected);
+      .filter((node) => node.response && !node.isSuspected);
     return wronged.length === 0
       ? null
       : `considers ${listed(
@@ -207,7 +209,7 @@ function withDisagreements(nodes: readonly Node[], ranges: ReadonlyMap<string, r
         )} down`;
   };
   return nodes.map((node) =>
-    node.answer?.cluster ? { ...node, disagreement: differenceOf(node.answer.cluster) } : node,
+    node.response?.cluster ? { ...node, disagreement: differenceOf(node.response.cluster) } : node,
   );
 }
 
@@ -217,16 +219,16 @@ function shard(master: Node, nodes: readonly Node[], masters: readonly Node[]): 
   const replicas = nodes.map((replica): Candidate => {
     const preferredZone = settingOf(replica, 'cluster-preferred-zone') ?? '';
     const candidate = candidateOf(replica, [master, ...nodes], { priority: 1, preferredZone });
-    if (replica.answer !== null || !isDurable) return candidate;
+    if (replica.response !== null || !isDurable) return candidate;
     // Assume that the replica is in sync, because nothing is known against it. The election reports that as a doubt.
     return { ...candidate, facts: { ...candidate.facts, durable: { isMember: true, historyTerm: null } } };
   });
   // The settings of the replica decide when it asks for votes.
-  const deciding = replicas.find(({ answer }) => answer !== null) ?? master;
-  const ownTimeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
-  const agreedMs = electsAlone ? ownTimeoutMs : agreementMs(master, masters, ownTimeoutMs);
+  const deciding = replicas.find(({ response }) => response !== null) ?? master;
+  const replicaTimeoutMs = numberSetting(deciding, 'cluster-node-timeout') ?? CLUSTER_DEFAULTS.nodeTimeoutMs;
+  const agreedMs = electsAlone ? replicaTimeoutMs : agreementMs(master, masters, replicaTimeoutMs);
   // The replicas of a durable shard do not wait long for the masters to agree.
-  const timeoutMs = isDurable ? Math.min(agreedMs, ownTimeoutMs + DURABLE_PATIENCE_MS) : agreedMs;
+  const timeoutMs = isDurable ? Math.min(agreedMs, replicaTimeoutMs + DURABLE_AGREEMENT_MS) : agreedMs;
   const isFast = settingOf(deciding, 'cluster-election-delay') === 'fast';
   const failoverMs = FAILOVER_MS[isFast ? 'fast' : isVedette(deciding) ? 'vedette' : 'stock'];
   return {

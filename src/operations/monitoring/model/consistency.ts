@@ -16,7 +16,7 @@ export function consistencyOf(
 ): ConsistencyStatus | undefined {
   const number = (info: Fields, name: string): number => numberIn(info, `consistency_${name}`) ?? 0;
   const newest = [master, ...replicas]
-    .flatMap(({ answer }) => (answer?.info.has('consistency_outcome') === true ? [answer.info] : []))
+    .flatMap(({ response }) => (response?.info.has('consistency_outcome') === true ? [response.info] : []))
     .sort((a, b) => number(b, 'term') - number(a, 'term') || number(b, 'offset') - number(a, 'offset'))
     .at(0);
   if (newest === undefined) return undefined;

@@ -1,14 +1,14 @@
 /** The outcome of a failover after the loss of some instances, as the files *-election.ts predict it. */
-import type { CheckResult } from '../../../failover/checks.js';
+import type { CheckResult } from '../../../failover/failover-checks.js';
 import { describeRefusal, type Ranking } from '../../../failover/replica-ranking.js';
 import { numberIn } from '../../../client/reply-text.js';
-import { isSuspected } from '../reading/questions.js';
+import { isSuspected } from '../reading/instance-queries.js';
 import { counted, listed } from '../../../base/text/format.js';
 import { busLink } from './facts/links.js';
 import { replicaLogin } from './facts/logins.js';
 import type { GroupStatus, Verdict } from './status.js';
 import { isVedette, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
-import { wouldWin } from './trial-election.js';
+import { wouldWin } from './election-simulation.js';
 
 /** Something that this program could not find out. */
 export interface Doubt {
@@ -49,8 +49,8 @@ export function refusedIn({ refused }: Ranking): Verdict['refused'] {
  * The instance's own check of its files; null if it has made none.
  * @param name the master's name for a sentinel
  */
-export function fileCheck({ answer }: Peer, name = ''): CheckResult | null {
-  const checks = answer?.checks.own.get(name)?.filter(({ subject }) => subject === 'file') ?? [];
+export function fileCheck({ response }: Peer, name = ''): CheckResult | null {
+  const checks = response?.checks.selfChecks.get(name)?.filter(({ subject }) => subject === 'file') ?? [];
   return checks.find(({ code }) => code !== 'ok') ?? checks.at(0) ?? null;
 }
 
@@ -62,19 +62,20 @@ export function fileProblem(member: Peer, name = ''): string | null {
 
 /** False if a node of a cluster reports that it has no link to the other one. */
 export function reaches(node: Peer, other: Peer): boolean {
-  const { answer } = node;
-  if (!answer?.cluster) return true;
+  const { response } = node;
+  if (!response?.cluster) return true;
   // A stock node shows each attempt to connect as a link.
   if (!isVedette(node) && busLink(node, other).value === false) return false;
-  const line = answer.cluster.nodes.get(other.id);
+  const line = response.cluster.nodes.get(other.id);
   return line !== undefined && line.isConnected && !isSuspected(line);
 }
 
 /** The result of a durable replica's dry-run request to another one; null if it has made none. */
-export function linkCheck({ answer }: Server, other: Server): CheckResult | null {
+export function linkCheck({ response }: Server, other: Server): CheckResult | null {
   const id = other.info.get('durable_member');
   return (
-    answer?.checks.own.get('')?.find(({ subject, name }) => subject === 'replica' && name === id) ?? null
+    response?.checks.selfChecks.get('')?.find(({ subject, name }) => subject === 'replica' && name === id) ??
+    null
   );
 }
 
@@ -82,7 +83,9 @@ export function linkCheck({ answer }: Server, other: Server): CheckResult | null
 function canFollow(replica: Server, master: Server): boolean {
   const isSameUser = settingOf(replica, 'masteruser') === settingOf(master, 'masteruser');
   if (linkCheck(replica, master)?.code === 'no-answer') return false;
-  return canLogIn(replica, master) && !(isSameUser && master.answer?.checks.rights?.servesReplicas === false);
+  return (
+    canLogIn(replica, master) && !(isSameUser && master.response?.checks.rights?.servesReplicas === false)
+  );
 }
 
 /** False if `master` is known to refuse the `masteruser` or `masterauth` of `replica`. */
@@ -108,28 +111,28 @@ export function missingConsent(
   if (fileProblem(candidate) !== null) return `it ${fileProblem(candidate)}`;
   const { master } = group;
   // A master that runs but has stopped leading also responds, if it can save its vote.
-  const isAsked = master.answer !== null && master.isSuspected && fileProblem(master) === null;
-  const copies = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
-  if ((numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isAsked) {
-    if (copies === 1) return 'no replica is in sync with the master';
+  const isQueried = master.response !== null && master.isSuspected && fileProblem(master) === null;
+  const inSyncServers = numberIn(master.info, 'durable_copies') ?? numberIn(candidate.info, 'durable_copies');
+  if ((numberIn(candidate.info, 'durable_witnesses') ?? 0) > 0 && !isQueried) {
+    if (inSyncServers === 1) return 'no replica is in sync with the master';
     // A stale replica has a stale group record. It learns that from the witness, which this program does not query.
     const refusal = candidate.info.get('durable_refusal') ?? '';
-    if (master.answer === null && refusal !== '') return refusal;
+    if (master.response === null && refusal !== '') return refusal;
   }
   const running = group.replicas.filter(
     (replica) => replica.isAlive && !lost.has(replica) && fileProblem(replica) === null,
   );
   const members = running.filter(({ facts }) => facts.durable?.isMember === true);
-  const causes = members.flatMap((member) => whyUnanswered(candidate, member) ?? []);
-  const whole = members.length - causes.length + Number(isAsked);
+  const causes = members.flatMap((member) => whyNoResponse(candidate, member) ?? []);
+  const intact = members.length - causes.length + Number(isQueried);
   const recovering = running.filter(
-    (replica) => isRecoveringVoter(replica, candidate) && whyUnanswered(candidate, replica) === null,
+    (replica) => isRecoveringVoter(replica, candidate) && whyNoResponse(candidate, replica) === null,
   ).length;
   const needed = (numberIn(candidate.info, 'durable_answers_needed') ?? 1) + absentWitnesses;
   const voters = (numberIn(candidate.info, 'durable_members') ?? 0) + absentWitnesses;
-  if (wouldWin({ voters, copies: copies ?? voters, needed, whole, recovering })) return null;
-  const answers = whole + recovering < needed ? whole + recovering : whole;
-  const lack = `${counted(answers, 'member')} of the durable group would answer it, and it needs ${needed}`;
+  if (wouldWin({ voters, inSyncCount: inSyncServers ?? voters, needed, intact, recovering })) return null;
+  const responses = intact + recovering < needed ? intact + recovering : intact;
+  const lack = `${counted(responses, 'member')} of the durable group would answer it, and it needs ${needed}`;
   return causes.length === 0 ? lack : `${lack}: ${listed(causes)}`;
 }
 
@@ -142,7 +145,7 @@ function isRecoveringVoter({ info, address }: Candidate, candidate: Candidate): 
 }
 
 /** Why a member would not respond to the candidate's vote request; null if it would. */
-export function whyUnanswered(candidate: Candidate, member: Candidate): string | null {
+export function whyNoResponse(candidate: Candidate, member: Candidate): string | null {
   if (member === candidate) return null;
   const code = linkCheck(candidate, member)?.code ?? 'ok';
   if (!reaches(candidate, member) || code === 'no-answer') return `it does not reach ${member.name}`;

@@ -1,11 +1,11 @@
 /** Says what a crash and a partition would cost the healthy groups that replicate asynchronously. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { formatDuration } from '../../../base/text/format.js';
-import type { Scene } from './findings/rule.js';
+import type { AssessmentContext } from './findings/rule.js';
 import { numberSetting, type Group } from './topology.js';
 
 /** Describes the possible data loss, with the worst figures of all groups. Undefined if all groups are durable, or have no failover. */
-export function exposureOf({ groups, readings }: Scene): string | undefined {
+export function exposureOf({ groups, readings }: AssessmentContext): string | undefined {
   const plain = groups.filter(({ limits }) => !limits.membersOnly);
   if (plain.length === 0 || readings.mode === 'standalone') return undefined;
   const pause = formatDuration(maxOf(plain.map(({ takesAfterExitMs }) => takesAfterExitMs)));

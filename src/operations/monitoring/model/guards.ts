@@ -14,11 +14,11 @@ export function holdAt(view: SentinelView, server: Server, master: Server): Hold
   return { kind, reason: fields.get('history-reason') ?? '' };
 }
 
-function isOutdated(fields: Fields, { answer, info }: Server, master: Server): boolean {
-  if (answer === null) return false;
+function isOutdated(fields: Fields, { response, info }: Server, master: Server): boolean {
+  if (response === null) return false;
   const isSynchronized =
     info.get('master_link_status') === 'up' && info.get('master_replid') === master.info.get('master_replid');
-  return fields.get('runid') !== answer.id || (isSynchronized && fields.get('master-link-status') !== 'ok');
+  return fields.get('runid') !== response.id || (isSynchronized && fields.get('master-link-status') !== 'ok');
 }
 
 /** The addresses of the servers that have data which the master has lost, according to a sentinel. */
@@ -50,7 +50,7 @@ export function failsOverOnRefusal({ replicas, electors, voters }: Group): boole
 
 /** Whether a replica's settings keep it from taking over. A replica without a dataset reports priority 0 whatever they are. */
 function isBarred(replica: Candidate): boolean {
-  const { answer, facts, info } = replica;
-  if (answer?.cluster?.myself.flags.has('nofailover') === true) return true;
+  const { response, facts, info } = replica;
+  if (response?.cluster?.myself.flags.has('nofailover') === true) return true;
   return facts.priority === 0 && !info.has('replica_dataset') && !isGettingData(replica);
 }

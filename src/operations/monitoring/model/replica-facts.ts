@@ -52,13 +52,14 @@ function replicaFacts(
   const isReplica = info.get('role') !== 'master';
   const zone = info.get('availability_zone') ?? '';
   // The offset that a sentinel knows of a linked replica is up to ten seconds old.
-  const isOutdated = replica.answer === null && master.answer !== null && isLinked === true;
-  const own =
+  const isOutdated = replica.response === null && master.response !== null && isLinked === true;
+  const replicaOffset =
     numberIn(isOutdated ? master.info : info, isOutdated ? 'master_repl_offset' : 'slave_repl_offset') ?? 0;
-  const produced = master.answer === null ? null : numberIn(master.info, 'master_repl_offset');
+  const produced = master.response === null ? null : numberIn(master.info, 'master_repl_offset');
   // The servers were not queried at the same time, so a replica may be ahead of its master's response. The next write leaves a replica
   // without a link behind.
-  const offset = produced === null ? own : Math.min(own, isLinked === true ? produced : produced - 1);
+  const offset =
+    produced === null ? replicaOffset : Math.min(replicaOffset, isLinked === true ? produced : produced - 1);
   return {
     name: replica.address,
     runId: (info.get('run_id') ?? '').toLowerCase(),
@@ -81,13 +82,14 @@ function replicaFacts(
 function hasDataOf(info: Fields, master: Server): boolean {
   if (info.get('empty_master') === 'refused') return true;
   const id = info.get('master_replid');
-  if (master.answer === null || id === undefined) return info.get('master_link_down_since_seconds') !== '-1';
+  if (master.response === null || id === undefined)
+    return info.get('master_link_down_since_seconds') !== '-1';
   return id === master.info.get('master_replid') || id === master.info.get('master_replid2');
 }
 
 /** Whether a replica loads its files, or copies the dataset of its master. Meanwhile it may report the priority 0. */
-export function isGettingData({ answer }: Server): boolean {
-  return ['loading', 'master_sync_in_progress'].some((field) => answer?.info.get(field) === '1');
+export function isGettingData({ response }: Server): boolean {
+  return ['loading', 'master_sync_in_progress'].some((field) => response?.info.get(field) === '1');
 }
 
 export interface Lag {
@@ -97,7 +99,7 @@ export interface Lag {
 
 /** Unknown unless the master answers and the replica is linked to it. */
 export function lagOf(replica: Server, master: Server): Lag {
-  const produced = master.answer === null ? null : numberIn(master.info, 'master_repl_offset');
+  const produced = master.response === null ? null : numberIn(master.info, 'master_repl_offset');
   const isLinked = replica.info.get('master_link_status') === 'up' && hasDataOf(replica.info, master);
   if (produced === null || !isLinked || !replica.isAlive) return { lagBytes: null, lagSeconds: null };
   const line = listedReplicas(master.info).get(replica.address);

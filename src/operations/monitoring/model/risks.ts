@@ -1,17 +1,17 @@
 /** The reasons why a failover that does happen would not give clients a working master with their data. Pure. */
-import { OWN_USER_PREFIX } from '../../../base/resp/observers.js';
+import { INTERNAL_USER_PREFIX } from '../../../base/resp/well-known-names.js';
 import { enumerated, formatDuration } from '../../../base/text/format.js';
 import { numberIn } from '../../../client/reply-text.js';
-import { certificateEnds } from './certificates.js';
+import { certificateExpiries } from './certificates.js';
 import { fileProblem, followersOf, linkCheck, type Doubt, type Election } from './election.js';
 import type { Fact } from './facts/fact.js';
-import { blame, blameFaulty, type Blame } from './findings/rule.js';
-import { PASSWORD, type Shell } from './advice/shell.js';
-import { advice, inWords, type Step } from './advice/step.js';
+import { causedByInstance, causedByFaulty, type FindingRef } from './findings/rule.js';
+import { PASSWORD, type AdviceWriter } from './advice/advice-writer.js';
+import { advice, withSentence, type Step } from './advice/step.js';
 import { isGettingData } from './replica-facts.js';
 import type { FindingCode } from './status.js';
 import { electsByItself, settingOf, type Candidate, type Group, type Peer, type Server } from './topology.js';
-import { keyCount, lacksReplicas, replicasNeededBy, unfitnessOf } from './writes.js';
+import { keyCount, lacksReplicas, replicasNeededBy, writeBlockerOf } from './write-availability.js';
 
 export interface Risk {
   readonly code: FindingCode;
@@ -19,9 +19,9 @@ export interface Risk {
   /** A clause that can follow "But". */
   readonly text: string;
   readonly members: readonly Peer[];
-  readonly fix: (shell: Shell) => Step[];
-  readonly causedBy?: readonly Blame[];
-  readonly explains?: readonly Blame[];
+  readonly fix: (adviceWriter: AdviceWriter) => Step[];
+  readonly causedBy?: readonly FindingRef[];
+  readonly explains?: readonly FindingRef[];
   readonly evidence?: readonly Fact[];
 }
 
@@ -34,8 +34,9 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       title: 'The sentinels would lose the successor',
       text: `most sentinels cannot reach ${winner.name} or authenticate there, and would consider the new master down`,
       members: [winner],
-      fix: (shell) => group.voters.map((sentinel) => shell.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
-      causedBy: [blame(winner)],
+      fix: (adviceWriter) =>
+        group.voters.map((sentinel) => adviceWriter.at(sentinel, 'SENTINEL', 'REPLICAS', group.name)),
+      causedBy: [causedByInstance(winner)],
     };
   }
   const { master } = group;
@@ -46,24 +47,24 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
       title: 'A durable group has no member to spare',
       text: 'the master reports that the durable group would not survive one more failure',
       members: [master],
-      fix: (shell) => [shell.at(master, 'INFO', 'replication')],
+      fix: (adviceWriter) => [adviceWriter.at(master, 'INFO', 'replication')],
       causedBy: [
-        ...blameFaulty(group.voters.filter(({ isAlive }) => !isAlive)),
+        ...causedByFaulty(group.voters.filter(({ isAlive }) => !isAlive)),
         ...group.replicas
           .filter(({ isAlive, isLinked }) => !isAlive || isLinked !== true)
-          .map((replica) => blame(replica, 'broken-replication')),
+          .map((replica) => causedByInstance(replica, 'broken-replication')),
       ],
     };
   }
   for (const { text, member } of election.delays) {
-    const fix = (shell: Shell): Step[] => [shell.at(member, 'INFO')];
+    const fix = (adviceWriter: AdviceWriter): Step[] => [adviceWriter.at(member, 'INFO')];
     yield {
       code: 'no-successor',
       title: 'The first attempt of a failover may fail',
       text,
       members: [member],
       fix,
-      causedBy: [blame(member, 'passwords-differ', 'wrong-master')],
+      causedBy: [causedByInstance(member, 'passwords-differ', 'wrong-master')],
     };
   }
 }
@@ -71,14 +72,14 @@ export function* risksOf(election: Election, group: Group): Iterable<Risk> {
 /** Finds expired certificates. Open connections outlive a certificate, including those of this program, so no dry run shows its expiry. */
 export function* expiredCertificates(servers: readonly Server[], timeMs: number): Iterable<Risk> {
   for (const server of servers) {
-    if (!certificateEnds(server.info, timeMs).some(({ use, leftMs }) => use === 'server' && leftMs <= 0))
+    if (!certificateExpiries(server.info, timeMs).some(({ use, leftMs }) => use === 'server' && leftMs <= 0))
       continue;
     yield {
       code: 'certificate',
       title: 'Clients cannot connect with TLS',
       text: `the certificate of ${server.name} has expired, so new TLS connections to it fail`,
       members: [server],
-      fix: (shell) => [shell.renew(server, 'tls-cert-file')],
+      fix: (adviceWriter) => [adviceWriter.renew(server, 'tls-cert-file')],
       causedBy: [{ address: server.address, codes: ['certificate'] }],
     };
   }
@@ -98,11 +99,11 @@ function* risksAt(
       title,
       text: loss,
       members,
-      fix: (shell) => [shell.at(winner, 'INFO', 'replication')],
-      causedBy: [blame(winner, 'broken-replication')],
+      fix: (adviceWriter) => [adviceWriter.at(winner, 'INFO', 'replication')],
+      causedBy: [causedByInstance(winner, 'broken-replication')],
     };
   }
-  const unfitness = unfitnessOf(winner, master, followers.length);
+  const unfitness = writeBlockerOf(winner, master, followers.length);
   if (unfitness !== null) {
     const { title, text, fix } = unfitness;
     const unfit = replicas.filter(
@@ -113,15 +114,21 @@ function* risksAt(
       title,
       text,
       members,
-      fix: (shell) => [fix ? shell.set(winner, fix[0], fix[1]) : shell.at(winner, 'INFO')],
+      fix: (adviceWriter) => [
+        fix ? adviceWriter.set(winner, fix[0], fix[1]) : adviceWriter.at(winner, 'INFO'),
+      ],
       causedBy:
         followers.length < replicasNeededBy(winner) &&
         (unfit.length > 0 || replicas.some(({ isAlive }) => !isAlive))
           ? [
-              ...blameFaulty(replicas),
-              ...unfit.map((each) => blame(each, 'broken-replication', 'unwritable-file')),
+              ...causedByFaulty(replicas),
+              ...unfit.map((each) => causedByInstance(each, 'broken-replication', 'unwritable-file')),
             ]
-          : [fix ? { ...blame(winner, 'settings-differ'), setting: fix[0] } : blame(winner)],
+          : [
+              fix
+                ? { ...causedByInstance(winner, 'settings-differ'), setting: fix[0] }
+                : causedByInstance(winner),
+            ],
     };
   }
   const users = lockedOutAt(winner, master);
@@ -131,13 +138,13 @@ function* risksAt(
     title: "A replica lacks a user or password of the master's ACL",
     text: `${winner.name} would refuse the login of ${enumerated(users)} after a failover, because replication does not copy users and passwords`,
     members,
-    fix: (shell) =>
+    fix: (adviceWriter) =>
       users.map((user) =>
         user === 'default'
-          ? equalPassword(winner, master, shell)
-          : inWords(
+          ? equalPassword(winner, master, adviceWriter)
+          : withSentence(
               `Create the user ${user} at ${winner.name} as it is at the master.`,
-              shell.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
+              adviceWriter.change(winner, 'ACL', 'SETUSER', user, 'on', '>PASSWORD', 'RULES'),
             ),
       ),
     causedBy:
@@ -148,10 +155,10 @@ function* risksAt(
 }
 
 /** The step that gives a replica its master's password. No command removes a password. */
-export function equalPassword(replica: Server, master: Server, shell: Shell): Step {
+export function equalPassword(replica: Server, master: Server, adviceWriter: AdviceWriter): Step {
   return settingOf(master, 'requirepass') === ''
     ? advice('Give all servers the same requirepass, or none of them.')
-    : shell.set(replica, 'requirepass', PASSWORD);
+    : adviceWriter.set(replica, 'requirepass', PASSWORD);
 }
 
 /** The risk that the voters suspect a master that accepts writes, but cannot replace it. */
@@ -167,9 +174,12 @@ export function* wrongSuspicion({ master, electors }: Group): Iterable<Risk> {
 }
 
 /** The loss beyond the last few writes, which asynchronous replication always risks. */
-function lossAt({ name, answer, info, facts, isLinked, isHolder }: Candidate, master: Server): string | null {
+function lossAt(
+  { name, response, info, facts, isLinked, isHolder }: Candidate,
+  master: Server,
+): string | null {
   if (facts.dataGeneration === 0) {
-    const isEmpty = answer !== null && keyCount(info, 'keys') === 0;
+    const isEmpty = response !== null && keyCount(info, 'keys') === 0;
     return isEmpty
       ? `${name} has none of the data, so all data would be lost`
       : `${name} has not synchronized with the master, so its data may be stale or unrelated`;
@@ -182,7 +192,7 @@ function lossAt({ name, answer, info, facts, isLinked, isHolder }: Candidate, ma
 
 /** The users that could not log in at the winner, because replication does not copy users. */
 function lockedOutAt(winner: Server, master: Server): string[] {
-  const [own, usual] = [winner, master].map(({ answer }) => answer?.checks.rights?.users);
+  const [own, usual] = [winner, master].map(({ response }) => response?.checks.rights?.users);
   if (!own || !usual) {
     const [password, usualPassword] = [winner, master].map((server) => settingOf(server, 'requirepass'));
     return password && usualPassword !== null && password !== usualPassword ? ['default'] : [];
@@ -191,7 +201,7 @@ function lockedOutAt(winner: Server, master: Server): string[] {
     // Nobody can log in as this user at the master either.
     if (needsPassword && passwordHashes.length === 0) return false;
     // Members define this unused user for version 6 alone, so the next release lacks it.
-    if (name === `${OWN_USER_PREFIX}sentinel`) return false;
+    if (name === `${INTERNAL_USER_PREFIX}sentinel`) return false;
     const user = own.get(name);
     return (
       user === undefined ||
@@ -205,34 +215,34 @@ function lockedOutAt(winner: Server, master: Server): string[] {
 export function* doubtsAboutSuccessor(election: Election, { replicas }: Group): Iterable<Doubt> {
   const [winner] = election.winners;
   if (winner === undefined) return;
-  const { answer, info, name } = winner;
+  const { response, info, name } = winner;
   const followers = followersOf(winner, election.directed);
-  const heard = followers.filter((follower) => follower.answer !== null);
+  const heard = followers.filter((follower) => follower.response !== null);
   if (heard.length < replicasNeededBy(winner) && followers.length >= replicasNeededBy(winner)) {
     const members = followers.filter((follower) => !heard.includes(follower));
     yield { text: `whether enough replicas would follow ${name}`, members, isDecisive: true };
   }
   const members = replicas.filter(({ isAlive, facts }) => isAlive && facts.durable?.isMember === true);
-  const unheard = members.filter((member) => member.answer === null);
+  const unheard = members.filter((member) => member.response === null);
   if (unheard.length > 0 && members.length - unheard.length < (numberIn(info, 'durable_answers_needed') ?? 0))
     yield { text: `whether enough members would answer ${name}`, members: unheard, isDecisive: true };
   const untried = members.filter((member) => member !== winner && linkCheck(winner, member) === null);
   if (
-    answer?.cluster === null &&
+    response?.cluster === null &&
     members.length - untried.length < (numberIn(info, 'durable_answers_needed') ?? 0)
   ) {
     const text = `whether ${name} reaches the other replicas`;
-    yield { text, members: [winner], isDecisive: true, isOutdated: answer.checks.own.has('') };
+    yield { text, members: [winner], isDecisive: true, isOutdated: response.checks.selfChecks.has('') };
   }
   const dependsOnSettings =
     info.has('min_slaves_good_slaves') || info.get('rdb_last_bgsave_status') === 'err';
-  if (answer === null || (answer.settings.size === 0 && dependsOnSettings))
+  if (response === null || (response.settings.size === 0 && dependsOnSettings))
     yield {
       text: `whether ${name} would accept writes as the master`,
       members: [winner],
       isDecisive: true,
     };
-  else if (!answer.checks.rights?.users && answer.settings.size === 0)
+  else if (!response.checks.rights?.users && response.settings.size === 0)
     yield {
       text: `whether ${name} has the passwords of the master`,
       members: [winner],

@@ -1,7 +1,7 @@
 /** Predicts the failover of a master by its sentinels. Each sentinel may be elected, so each one's choice is made. Pure. */
-import { PASSED, type CheckResult } from '../../../failover/checks.js';
+import { PASSED, type CheckResult } from '../../../failover/failover-checks.js';
 import { rankReplicas, type Ranking, type ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../../../base/platform/numeric-address.js';
 import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import type { SentinelView } from '../reading/reading.js';
@@ -17,7 +17,7 @@ import {
 import { holdAt } from './guards.js';
 import { isLocalReplica, isPingRefused, isReached, knownSentinelCount, viewOf } from './sentinel-views.js';
 import { isVedette, type Candidate, type Group, type Peer } from './topology.js';
-import { acknowledgementsAt, hasFailedDisk, refusesPing } from './writes.js';
+import { acknowledgementsAt, hasFailedDisk, refusesPing } from './write-availability.js';
 
 /** The commands that Vedette's sentinels need. They send REPLICAOF alone if a server refuses the rest of the transaction. */
 const NEEDED_BY_VEDETTE: ReadonlySet<string> = new Set(['INFO', 'SLAVEOF']);
@@ -41,40 +41,40 @@ export function sentinelElection(group: Group, lost: ReadonlySet<Peer>): Electio
   if (!voters.some((voter) => viewOf(voter, name))) return unwatchedElection(group, lost);
   // A sentinel that monitors another server would not notice the loss of this master.
   const watching = voters.filter((voter) => !monitorsOtherServer(voter, group));
-  const standing = (watching.some((voter) => viewOf(voter, name)) ? watching : voters)
+  const candidates = (watching.some((voter) => viewOf(voter, name)) ? watching : voters)
     .flatMap((sentinel) => {
       const view = viewOf(sentinel, name);
       return view === undefined ? [] : [leaderOf(sentinel, view, group, lost)];
     })
     .sort((a, b) => b.votes.working - b.votes.needed - (a.votes.working - a.votes.needed));
-  const electable = standing.filter(({ votes }) => votes.working >= votes.needed);
+  const electable = candidates.filter(({ votes }) => votes.working >= votes.needed);
   const able = electable.filter(({ winner }) => winner !== undefined);
-  const leaders = electable.length > 0 ? able : standing;
+  const leaders = electable.length > 0 ? able : candidates;
   const winners = [
     ...new Set(leaders.flatMap(({ winner, substitutes }) => (winner ? [winner, ...substitutes] : []))),
   ];
-  const unheard = voters.filter((voter) => voter.isAlive && voter.answer === null && !lost.has(voter));
+  const unheard = voters.filter((voter) => voter.isAlive && voter.response === null && !lost.has(voter));
   // Among Vedette's sentinels, one that aborts lets the next become a candidate immediately.
-  const areAllOurs = voters.every((voter) => voter.lastAnswer === null || isVedette(voter));
-  const spoilers = areAllOurs ? [] : electable.filter(({ winner }) => winner === undefined);
-  const mayOrder = (replica: Candidate): boolean =>
-    leaders.some(({ sentinel }) => (presentCheck(sentinel, name, replica) ?? PASSED).code === 'ok');
+  const areAllVedette = voters.every((voter) => voter.lastResponse === null || isVedette(voter));
+  const spoilers = areAllVedette ? [] : electable.filter(({ winner }) => winner === undefined);
+  const mayPromote = (replica: Candidate): boolean =>
+    leaders.some(({ sentinel }) => (currentConnectionCheck(sentinel, name, replica) ?? PASSED).code === 'ok');
   return {
-    votes: standing[0].votes,
+    votes: candidates[0].votes,
     winners,
-    refused: refusedIn((able[0] ?? electable[0] ?? standing[0]).ranking),
+    refused: refusedIn((able[0] ?? electable[0] ?? candidates[0]).ranking),
     directed: replicas.filter(
-      (replica) => replica.isAlive && !lost.has(replica) && (mayOrder(replica) || findsMaster(replica)),
+      (replica) => replica.isAlive && !lost.has(replica) && (mayPromote(replica) || findsMaster(replica)),
     ),
     delays: spoilers.map(({ sentinel: member }) => ({
       member,
       text: `the sentinel ${member.name} may be elected and can promote no replica, which costs twice the failover-timeout`,
     })),
     losesSight: (winner) => {
-      const blind = standing.filter(
+      const blind = candidates.filter(
         ({ sentinel }) => !lost.has(sentinel) && !seesAfterPromotion(sentinel, name, winner),
       );
-      return blind.length >= majorityOf(standing.filter(({ sentinel }) => !lost.has(sentinel)).length);
+      return blind.length >= majorityOf(candidates.filter(({ sentinel }) => !lost.has(sentinel)).length);
     },
     doubts:
       able.length === 0 && unheard.length > 0
@@ -122,26 +122,27 @@ function leaderOf(sentinel: Peer, view: SentinelView, group: Group, lost: Readon
       )
     : [];
   const votes = { known: knownSentinelCount(view), working: supporters.length, needed: votesNeeded(view) };
-  const isOurs = isVedette(sentinel);
+  const isVedetteSentinel = isVedette(sentinel);
   const refusals = new Map<string, string | null>();
   const facts = replicas.map((replica): ReplicaFacts => {
-    const { code, reason } = presentCheck(sentinel, name, replica) ?? PASSED;
-    const isOrdered = code === 'ok';
-    const refusal = isOrdered ? missingConsent(replica, group, lost) : reason;
+    const { code, reason } = currentConnectionCheck(sentinel, name, replica) ?? PASSED;
+    const isInstructed = code === 'ok';
+    const refusal = isInstructed ? missingConsent(replica, group, lost) : reason;
     refusals.set(replica.address, refusal);
     const isUnseen = code === 'no-answer' || code === 'login-refused';
     const known = { ...replica.facts, suspected: !replica.isAlive || lost.has(replica) };
     const historyProblem = historyProblemOf(replica, view, group);
-    if (isOurs) return { ...known, historyProblem, promotionRefused: refusal ?? known.promotionRefused };
+    if (isVedetteSentinel)
+      return { ...known, historyProblem, promotionRefused: refusal ?? known.promotionRefused };
     return { ...stockFacts(known), promotionRefused: isUnseen ? reason : null };
   });
-  const ranking = rankReplicas(facts, { ...limits, membersOnly: isOurs && limits.membersOnly });
-  const unheard = supporters.filter(({ answer }) => answer === null);
+  const ranking = rankReplicas(facts, { ...limits, membersOnly: isVedetteSentinel && limits.membersOnly });
+  const unheard = supporters.filter(({ response }) => response === null);
   const directed = replicas.filter(
     (replica) =>
       replica.isAlive &&
       !lost.has(replica) &&
-      ((presentCheck(sentinel, name, replica) ?? PASSED).code === 'ok' || findsMaster(replica)),
+      ((currentConnectionCheck(sentinel, name, replica) ?? PASSED).code === 'ok' || findsMaster(replica)),
   );
   const ranked = ranking.ranked.map((chosen) => replicas.find(({ address }) => address === chosen.name)!);
   const [winner] = ranked;
@@ -189,7 +190,7 @@ function hasOtherAddress(voter: Peer, { name, fields }: SentinelView): boolean {
   const own = viewOf(voter, name)?.fields;
   if (own === undefined) return false;
   if (own.get('runid') !== fields.get('runid') && ![own, fields].some(isLocalReplica)) return false;
-  return leadsToOwnMachine(own.get('ip') ?? '') !== leadsToOwnMachine(fields.get('ip') ?? '');
+  return isLocalMachineHost(own.get('ip') ?? '') !== isLocalMachineHost(fields.get('ip') ?? '');
 }
 
 /** A member of a durable group follows a new master without an order. */
@@ -198,8 +199,8 @@ function findsMaster({ facts }: Candidate): boolean {
 }
 
 /** Like {@link promotionCheck}, for the sentinel's current connection, which may have logged in before the password changed. */
-function presentCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
-  const check = orderCheck(sentinel, name, replica);
+function currentConnectionCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
+  const check = promotionCheck(sentinel, name, replica);
   // A stock sentinel does not show its `rename-command`, so it may know the new name.
   if (check?.code === 'unknown-command' && !isVedette(sentinel)) return null;
   const fields = viewOf(sentinel, name)?.replicas.find((each) => addressIn(each) === replica.address);
@@ -209,7 +210,7 @@ function presentCheck(sentinel: Peer, name: string, replica: Candidate): CheckRe
 
 /** Whether a sentinel can still log in after a promotion, which closes its connections, so that an old login is of no use. */
 function seesAfterPromotion(sentinel: Peer, name: string, replica: Candidate): boolean {
-  const code = orderCheck(sentinel, name, replica)?.code;
+  const code = promotionCheck(sentinel, name, replica)?.code;
   return code !== 'login-refused' && code !== 'no-answer';
 }
 
@@ -227,11 +228,11 @@ function votesNeeded(view: SentinelView): number {
 /** Why a sentinel would take no part in a failover of a master; null if it would. */
 export function whyNoVote(sentinel: Peer, name: string): string | null {
   if (!sentinel.isAlive) return 'is down';
-  if (sentinel.answer === null) return null;
+  if (sentinel.response === null) return null;
   const view = viewOf(sentinel, name);
   if (view === undefined) return 'does not monitor this master';
-  if (sentinel.answer.info.get('sentinel_tilt') === '1') return 'is in TILT mode';
-  if (sentinel.answer.checks.userWithoutVote !== undefined) return 'refuses requests for its vote';
+  if (sentinel.response.info.get('sentinel_tilt') === '1') return 'is in TILT mode';
+  if (sentinel.response.checks.userWithoutVote !== undefined) return 'refuses requests for its vote';
   if (fileCheck(sentinel, name) !== null) return fileProblem(sentinel, name);
   // A release without CKFAILOVER does not count itself in CKQUORUM if it cannot save.
   const usable = view.sentinels.filter((fields) => !fields.get('flags')?.includes('s_down')).length + 1;
@@ -240,11 +241,11 @@ export function whyNoVote(sentinel: Peer, name: string): string | null {
 }
 
 /** The reply that a replica would give to a sentinel's promotion command; null if neither of them reports it. */
-export function orderCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
+export function promotionCheck(sentinel: Peer, name: string, replica: Candidate): CheckResult | null {
   const view = viewOf(sentinel, name);
   if (view === undefined) return null;
   const fields = view.replicas.find((each) => addressIn(each) === replica.address);
-  const own = sentinel.answer?.checks.own.get(name)?.find((check) => check.name === replica.address);
+  const own = sentinel.response?.checks.selfChecks.get(name)?.find((check) => check.name === replica.address);
   if (own !== undefined && own.code !== 'ok') return own;
   if (fields === undefined) {
     const hasHidden = (numberIn(view.fields, 'num-slaves') ?? 0) > view.replicas.length;
@@ -261,7 +262,7 @@ export function orderCheck(sentinel: Peer, name: string, replica: Candidate): Ch
 }
 
 function checkByServer(sentinel: Peer, replica: Candidate): CheckResult | null {
-  const rights = replica.answer?.checks.rights?.ofSentinels;
+  const rights = replica.response?.checks.rights?.ofSentinels;
   const refusals = rights?.get(sentinel.id.slice(0, NAMED_ID_LENGTH)) ?? rights?.get('');
   if (refusals === undefined) return null;
   return (
@@ -276,7 +277,9 @@ function withoutSubscription(fields: Fields): Fields {
 
 function doubtsAbout(able: readonly Leader[], name: string): Doubt[] {
   const doubts: Doubt[] = [];
-  const unchecked = able.filter(({ sentinel, winner }) => presentCheck(sentinel, name, winner!) === null);
+  const unchecked = able.filter(
+    ({ sentinel, winner }) => currentConnectionCheck(sentinel, name, winner!) === null,
+  );
   if (unchecked.length > 0) {
     const members = [...new Set(unchecked.map(({ winner }) => winner!))];
     const text = `whether the sentinels may promote ${members[0].name}`;

@@ -2,7 +2,7 @@
 import { maxOf } from '../../../base/platform/arrays.js';
 import { addressIn, listedReplicas, numberIn, type Fields } from '../../../client/reply-text.js';
 import { majorityOf } from '../../../failover/vote-count.js';
-import { isResponding, type Answer, type Readings, type SentinelView } from '../reading/reading.js';
+import { isResponding, type InstanceResponse, type Readings, type SentinelView } from '../reading/reading.js';
 import { hasLostData, holdAt, holdersAt } from './guards.js';
 import { isAfterStart, lostMsOf } from './last-contact.js';
 import { candidateOf } from './replica-facts.js';
@@ -16,15 +16,15 @@ import {
   SUSPECTS_MASTER,
 } from './sentinel-views.js';
 import {
-  answersById,
-  commonest,
+  responsesById,
+  mostCommon,
   compareAddresses,
   isVedette,
   type Candidate,
   type Group,
   type Peer,
   type Server,
-  type Stranger,
+  type ForeignServer,
   type Topology,
 } from './topology.js';
 
@@ -41,9 +41,9 @@ interface Watcher {
 }
 
 /** The fields that a sentinel has for another instance, and the response that they are part of. */
-interface Opinion {
+interface SentinelObservation {
   readonly fields: Fields;
-  readonly answer: Answer;
+  readonly response: InstanceResponse;
 }
 
 export function sentinelTopology(readings: Readings): Topology {
@@ -77,57 +77,57 @@ export function sentinelTopology(readings: Readings): Topology {
 /** The sentinels that answer, and those that the answering ones know. */
 function sentinelsIn({ byAddress, names, seeds, clockShiftMs }: Readings): Peer[] {
   const readings = [...byAddress.values()].filter(({ kind }) => kind === 'sentinel');
-  const answering = answersById(readings);
-  const viewsOf = ({ masters }: Answer) => masters.filter(({ name }) => names.includes(name));
-  const opinions = new Map<string, Opinion[]>();
-  for (const { answer } of answering.values()) {
-    for (const fields of viewsOf(answer).flatMap(({ sentinels }) => sentinels)) {
+  const responding = responsesById(readings);
+  const viewsOf = ({ masters }: InstanceResponse) => masters.filter(({ name }) => names.includes(name));
+  const observations = new Map<string, SentinelObservation[]>();
+  for (const { response } of responding.values()) {
+    for (const fields of viewsOf(response).flatMap(({ sentinels }) => sentinels)) {
       const id = fields.get('runid') ?? '';
-      opinions.set(id, [...(opinions.get(id) ?? []), { fields, answer }]);
+      observations.set(id, [...(observations.get(id) ?? []), { fields, response }]);
     }
   }
-  const peerOf = (id: string, address: string, known: readonly Opinion[]): Peer => {
+  const peerOf = (id: string, address: string, known: readonly SentinelObservation[]): Peer => {
     const reading = byAddress.get(address);
-    const answer = answering.get(id)?.answer ?? (reading?.answer?.id === '' ? reading.answer : null);
+    const response = responding.get(id)?.response ?? (reading?.response?.id === '' ? reading.response : null);
     // Another sentinel has taken over the address.
-    const isReplaced = answer === null && reading?.problem === null;
+    const isReplaced = response === null && reading?.problem === null;
     const epochs =
-      answer === null ? [] : viewsOf(answer).map(({ fields }) => numberIn(fields, 'config-epoch') ?? 0);
+      response === null ? [] : viewsOf(response).map(({ fields }) => numberIn(fields, 'config-epoch') ?? 0);
     return {
       address,
       name: address,
       id,
-      answer,
-      lastAnswer: answer ?? (isReplaced ? null : (reading?.lastAnswer ?? null)),
+      response,
+      lastResponse: response ?? (isReplaced ? null : (reading?.lastResponse ?? null)),
       problem: isReplaced
         ? { kind: 'unexpected', text: 'another sentinel has its address', sinceMs: 0 }
         : (reading?.problem ?? null),
       isAlive:
-        answer !== null ||
+        response !== null ||
         isResponding(reading?.problem) ||
         (!isReplaced &&
           (isVouchedFor(known, reading?.problem ?? null) ||
             known.some(({ fields }) => isHeardButUnreachable(fields)))),
-      isSuspected: isSuspectedByMost(known),
-      observedMs: (answering.get(id) ?? reading)?.observedMs ?? null,
+      isSuspected: isSuspectedByMajority(known),
+      observedMs: (responding.get(id) ?? reading)?.observedMs ?? null,
       lastHeardMs: lastHeardIn(known, clockShiftMs),
       lostMs: lostMsOf(reading, contactsIn(known, clockShiftMs)),
       epoch: epochs.length === 0 ? null : maxOf(epochs),
       disagreement: null,
     };
   };
-  const peers = [...opinions].map(([id, known]) => peerOf(id, addressIn(known[0].fields), known));
-  for (const [id, { address, answer }] of answering) {
-    const isListed = peers.some((peer) => peer.answer === answer || peer.id === id);
-    if (!isListed && (viewsOf(answer).length > 0 || seeds.includes(address)))
+  const peers = [...observations].map(([id, known]) => peerOf(id, addressIn(known[0].fields), known));
+  for (const [id, { address, response }] of responding) {
+    const isListed = peers.some((peer) => peer.response === response || peer.id === id);
+    if (!isListed && (viewsOf(response).length > 0 || seeds.includes(address)))
       peers.push(peerOf(id, address, []));
   }
   return peers.sort((a, b) => compareAddresses(a.address, b.address));
 }
 
 /** Whether a sentinel has heard from an instance that does not respond to this program. */
-function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): boolean {
-  return opinions.some(({ fields, answer: { atMs } }) => {
+function isVouchedFor(observations: readonly SentinelObservation[], problem: Peer['problem']): boolean {
+  return observations.some(({ fields, response: { atMs } }) => {
     // A view from before the problem says nothing about it.
     if (!isReached(fields) || atMs < (problem?.sinceMs ?? 0)) return false;
     const heardMs = atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
@@ -136,8 +136,8 @@ function isVouchedFor(opinions: readonly Opinion[], problem: Peer['problem']): b
 }
 
 /** A sentinel that has started later counts from its own start, so the earliest time is the best one. */
-function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number | null {
-  const times = opinions.flatMap(({ fields, answer: { atMs } }) => {
+function lastHeardIn(observations: readonly SentinelObservation[], clockShiftMs: number): number | null {
+  const times = observations.flatMap(({ fields, response: { atMs } }) => {
     const silentMs = numberIn(fields, 'last-ok-ping-reply');
     return silentMs === null ? [] : [Math.round(atMs - silentMs + clockShiftMs)];
   });
@@ -148,24 +148,24 @@ function lastHeardIn(opinions: readonly Opinion[], clockShiftMs: number): number
  * The times at which sentinels have really heard from an instance. A sentinel restarts its count after its start, a failover or a reset,
  * and lacks a server's id until that responds. Its file has the ids of sentinels.
  */
-function contactsIn(opinions: readonly Opinion[], clockShiftMs: number): number[] {
-  return opinions.flatMap(({ fields, answer }) => {
-    const heardMs = answer.atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
+function contactsIn(observations: readonly SentinelObservation[], clockShiftMs: number): number[] {
+  return observations.flatMap(({ fields, response }) => {
+    const heardMs = response.atMs - (numberIn(fields, 'last-ok-ping-reply') ?? Infinity);
     const isReal = flagsOf(fields).includes('sentinel')
-      ? isAfterStart(answer, heardMs)
+      ? isAfterStart(response, heardMs)
       : fields.get('runid') !== '';
     return isReal && Number.isFinite(heardMs) ? heardMs + clockShiftMs : [];
   });
 }
 
-function isSuspectedByMost(opinions: readonly Opinion[]): boolean {
+function isSuspectedByMajority(observations: readonly SentinelObservation[]): boolean {
   // A sentinel also marks a master as down that answers as a replica.
   const isMisplaced = (fields: Fields): boolean =>
     flagsOf(fields).includes('master') && fields.get('role-reported') === 'slave';
-  const suspicions = opinions.filter(
+  const suspicions = observations.filter(
     ({ fields }) => flagsOf(fields).includes('s_down') && !isMisplaced(fields),
   );
-  return suspicions.length >= majorityOf(opinions.length);
+  return suspicions.length >= majorityOf(observations.length);
 }
 
 function groupOf(
@@ -179,39 +179,39 @@ function groupOf(
   const latest = watchers.filter((watcher) => epochOf(watcher) === latestEpoch);
   const named = latest.map(({ view }) => view.master);
   const isReplica = (address: string): boolean =>
-    readings.byAddress.get(address)?.answer?.info.get('role') === 'slave';
-  const masterAddress = commonest(named.filter((address) => !isReplica(address))) ?? commonest(named)!;
-  const opinions = new Map<string, Opinion[]>([[masterAddress, []]]);
+    readings.byAddress.get(address)?.response?.info.get('role') === 'slave';
+  const masterAddress = mostCommon(named.filter((address) => !isReplica(address))) ?? mostCommon(named)!;
+  const observations = new Map<string, SentinelObservation[]>([[masterAddress, []]]);
   const listed = watchers.flatMap(({ view }) => view.replicas);
   const isAlias = (fields: Fields): boolean =>
     isLocalReplica(fields) &&
     listed.some((each) => each.get('runid') === fields.get('runid') && addressIn(each) !== addressIn(fields));
   const isAliasOf = (fields: Fields, address: string): boolean =>
-    fields.get('runid') === readings.byAddress.get(address)?.answer?.id;
+    fields.get('runid') === readings.byAddress.get(address)?.response?.id;
   for (const { sentinel, view } of watchers) {
     for (const fields of isAlias(view.fields) ? view.replicas : [view.fields, ...view.replicas]) {
-      const opinion = { fields, answer: sentinel.answer! };
-      opinions.set(addressIn(fields), [...(opinions.get(addressIn(fields)) ?? []), opinion]);
+      const observation = { fields, response: sentinel.response! };
+      observations.set(addressIn(fields), [...(observations.get(addressIn(fields)) ?? []), observation]);
     }
   }
   // Sentinels do not list a replica with `replica-announced no`, nor any while the master refuses them.
   const hidden = [
-    ...listedReplicas(readings.byAddress.get(masterAddress)?.lastAnswer?.info ?? new Map()).keys(),
+    ...listedReplicas(readings.byAddress.get(masterAddress)?.lastResponse?.info ?? new Map()).keys(),
   ].filter((address) => isReplica(address) && !listed.some((each) => isAliasOf(each, address)));
-  for (const address of hidden) if (!opinions.has(address)) opinions.set(address, []);
-  const servers = [...opinions].map(([address, known]) => serverOf(readings, address, known));
+  for (const address of hidden) if (!observations.has(address)) observations.set(address, []);
+  const servers = [...observations].map(([address, known]) => serverOf(readings, address, known));
   const master = servers[0];
   const { fields } = latest[0].view;
   const preferredZone = fields.get('preferred-zone') ?? '';
   const strangers = servers
     .filter(({ address }) => !named.includes(address))
-    .flatMap((server) => strangerOf(server, master, watchers) ?? []);
+    .flatMap((server) => foreignServerOf(server, master, watchers) ?? []);
   const holders = latest.flatMap(({ view }) => (view.master === masterAddress ? holdersAt(view) : []));
   const replicas = servers
     .slice(1)
     .filter((server) => !strangers.some((stranger) => stranger.server === server))
     // The master may be known under a second address.
-    .filter(({ answer }) => answer === null || answer.id !== master.answer?.id)
+    .filter(({ response }) => response === null || response.id !== master.response?.id)
     .sort((a, b) => compareAddresses(a.address, b.address))
     .map((replica) => {
       const priority = numberIn(replica.info, 'slave_priority') ?? 100;
@@ -221,8 +221,8 @@ function groupOf(
   const ids = new Set(watchers.flatMap(({ view }) => view.sentinels.map((peer) => peer.get('runid'))));
   const voters = all.filter((peer) => ids.has(peer.id) || viewOf(peer, name) !== undefined);
   const downAfterMs = detectionMs(watchers, numberIn(fields, 'quorum') ?? 1);
-  const isOurs = watchers.every(({ sentinel }) => isVedette(sentinel));
-  const failoverMs = isOurs ? FAILOVER_MS.vedette : FAILOVER_MS.stock;
+  const isVedetteSentinel = watchers.every(({ sentinel }) => isVedette(sentinel));
+  const failoverMs = isVedetteSentinel ? FAILOVER_MS.vedette : FAILOVER_MS.stock;
   const noticing = watchers.filter(({ view }) => view.fields.get('down-when-refused') === 'yes');
   const isAgreedDown = latest.some(
     ({ view }) => addressIn(view.fields) === masterAddress && isAboutToFailOver(view),
@@ -238,7 +238,7 @@ function groupOf(
     name,
     master,
     replicas,
-    strangers,
+    foreignServers: strangers,
     limits: {
       maxSilentMs: Infinity,
       maxInfoAgeMs: Infinity,
@@ -267,11 +267,11 @@ function groupOf(
  * Whether a server belongs to another group. One sentinel's verdict is enough, because advice for a replica could destroy that group's
  * data.
  */
-function strangerOf(server: Server, master: Server, watchers: readonly Watcher[]): Stranger | null {
+function foreignServerOf(server: Server, master: Server, watchers: readonly Watcher[]): ForeignServer | null {
   const holds = watchers.flatMap(({ view }) => holdAt(view, server, master) ?? []);
   const hold =
     holds.find(({ kind }) => kind === 'foreign') ??
-    holds.find(({ kind }) => kind === 'unknown' && server.answer !== null);
+    holds.find(({ kind }) => kind === 'unknown' && server.response !== null);
   return hold === undefined ? null : { ...hold, server };
 }
 
@@ -300,26 +300,27 @@ function detectionMs(watchers: readonly Watcher[], quorum: number): number {
 export function serverOf(
   { byAddress, clockShiftMs }: Readings,
   address: string,
-  opinions: readonly Opinion[],
+  observations: readonly SentinelObservation[],
 ): Server {
   const reading = byAddress.get(address);
-  const { answer = null, lastAnswer = null, problem = null, observedMs = null } = reading ?? {};
-  const known = (opinions.find(({ fields }) => isReached(fields)) ?? opinions.at(0))?.fields ?? new Map();
+  const { response = null, lastResponse = null, problem = null, observedMs = null } = reading ?? {};
+  const known =
+    (observations.find(({ fields }) => isReached(fields)) ?? observations.at(0))?.fields ?? new Map();
   return {
     address,
     name: address,
-    id: answer?.id ?? known.get('runid') ?? '',
-    answer,
-    lastAnswer,
+    id: response?.id ?? known.get('runid') ?? '',
+    response,
+    lastResponse,
     problem,
-    isAlive: answer !== null || isResponding(problem) || isVouchedFor(opinions, problem),
-    isSuspected: isSuspectedByMost(opinions),
+    isAlive: response !== null || isResponding(problem) || isVouchedFor(observations, problem),
+    isSuspected: isSuspectedByMajority(observations),
     observedMs,
-    lastHeardMs: lastHeardIn(opinions, clockShiftMs),
-    lostMs: lostMsOf(reading, contactsIn(opinions, clockShiftMs)),
+    lastHeardMs: lastHeardIn(observations, clockShiftMs),
+    lostMs: lostMsOf(reading, contactsIn(observations, clockShiftMs)),
     epoch: null,
     disagreement: null,
-    info: answer?.info ?? infoFrom(known),
+    info: response?.info ?? infoFrom(known),
   };
 }
 
@@ -346,18 +347,19 @@ function infoFrom(known: Fields): Fields {
 function disagreementOf({ view }: Watcher, master: Server): string | null {
   if (view.master !== master.address) return `names ${view.master} as the master`;
   const isBlind = flagsOf(view.fields).includes('s_down') && addressIn(view.fields) === master.address;
-  return isBlind && master.answer !== null ? SUSPECTS_MASTER : null;
+  return isBlind && master.response !== null ? SUSPECTS_MASTER : null;
 }
 
 export function roleDisagreement(
-  { answer, info }: Server,
+  { response, info }: Server,
   master: Server,
   nameOf = (address: string): string => address,
 ): string | null {
-  if (answer === null) return null;
+  if (response === null) return null;
   if (info.get('role') === 'master') return 'acts as a master';
   const followed = addressIn(info, 'master_host', 'master_port');
   // The same master may have another name here. Then the replica has its stream.
-  const hasStream = master.answer === null || info.get('master_replid') === master.info.get('master_replid');
+  const hasStream =
+    master.response === null || info.get('master_replid') === master.info.get('master_replid');
   return followed === master.address || hasStream ? null : `follows ${nameOf(followed)}`;
 }

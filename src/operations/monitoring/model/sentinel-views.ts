@@ -1,5 +1,5 @@
 /** Reads the fields that a sentinel has for a master, a replica or another sentinel. Pure. */
-import { leadsToOwnMachine } from '../../../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../../../base/platform/numeric-address.js';
 import { addressIn, numberIn, type Fields } from '../../../client/reply-text.js';
 import type { SentinelView } from '../reading/reading.js';
 import type { Peer } from './topology.js';
@@ -12,8 +12,8 @@ const TWO_PINGS_MS = 2000;
 /** The disagreement of a sentinel with a master that answers. */
 export const SUSPECTS_MASTER = 'considers the master down';
 
-export function viewOf({ answer }: Peer, name: string): SentinelView | undefined {
-  return answer?.masters.find((view) => view.name === name);
+export function viewOf({ response }: Peer, name: string): SentinelView | undefined {
+  return response?.masters.find((view) => view.name === name);
 }
 
 /** The fields that a sentinel has for the instance at this address; undefined if it does not know it. */
@@ -40,7 +40,7 @@ export function flagsOf(fields: Fields): string[] {
 
 /** Whether a sentinel's fields for a master describe a replica at a loopback address. */
 export function isLocalReplica(fields: Fields): boolean {
-  return fields.get('role-reported') === 'slave' && leadsToOwnMachine(fields.get('ip') ?? '');
+  return fields.get('role-reported') === 'slave' && isLocalMachineHost(fields.get('ip') ?? '');
 }
 
 export function isReached(fields: Fields): boolean {

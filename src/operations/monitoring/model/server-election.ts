@@ -13,15 +13,17 @@ export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election 
   // A witness that has become a replica keeps voting until its server does. The master reports whether that is enough.
   const absentWitnesses = witnesses.length === 0 || witnesses.some(works) ? 0 : witnessCount;
   const refusalAt = (replica: Candidate): string | null => {
-    if (replica.answer === null) return null;
+    if (replica.response === null) return null;
     if (!limits.membersOnly) return 'durable mode is not on yet';
     const own =
-      master.info.get('durable_state') === 'leading' && master.answer ? '' : ownRefusalOf(replica, group);
+      master.info.get('durable_state') === 'leading' && master.response
+        ? ''
+        : reportedRefusalOf(replica, group);
     return own || missingConsent(replica, group, lost, absentWitnesses);
   };
   const facts = replicas.map((replica): ReplicaFacts => ({
     ...replica.facts,
-    handicap: numberIn(replica.info, 'durable_handicap') ?? 0,
+    electionPenalty: numberIn(replica.info, 'durable_handicap') ?? 0,
     // The servers break a tie by this id.
     runId: replica.info.get('durable_member') ?? '',
     suspected: !replica.isAlive || lost.has(replica),
@@ -43,7 +45,7 @@ export function serverElection(group: Group, lost: ReadonlySet<Peer>): Election 
   };
 }
 
-function ownRefusalOf({ info }: Candidate, group: Group): string | undefined {
+function reportedRefusalOf({ info }: Candidate, group: Group): string | undefined {
   const awaited = info.get('durable_awaited_copies')?.match(/[^,]+/g);
   return awaited
     ? `an acknowledged write may be only at ${awaited.map((address) => nameIn(group, address)).join(' or ')}`

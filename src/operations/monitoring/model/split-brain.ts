@@ -1,15 +1,15 @@
 /** Several servers of one group that accept writes. All but one of them lose those writes when the group heals. Pure. */
 import { enumerated } from '../../../base/text/format.js';
-import { partsOf } from '../../../client/reply-text.js';
+import { splitAddress } from '../../../client/reply-text.js';
 import { isResponding } from '../reading/reading.js';
-import type { Shell } from './advice/shell.js';
+import type { AdviceWriter } from './advice/advice-writer.js';
 import { advice, type Step } from './advice/step.js';
 import { acceptsWrites } from './facts/fact.js';
 import { effectsAt, failoverEffects } from './findings/rule.js';
 import type { Risk } from './risks.js';
 import { viewOf } from './sentinel-views.js';
 import type { Group, Server } from './topology.js';
-import { lacksReplicas } from './writes.js';
+import { lacksReplicas } from './write-availability.js';
 
 export function* splitBrain(group: Group): Iterable<Risk> {
   const { name, master, replicas, claimants = [], voters } = group;
@@ -30,7 +30,7 @@ export function* splitBrain(group: Group): Iterable<Risk> {
     text: `the group has chosen ${master.name}, so the writes that only ${namesOf(rivals)} ${rivals.length === 1 ? 'has' : 'have'} will be lost when it heals${senders}`,
     members,
     evidence,
-    fix: (shell) => rivals.flatMap((rival) => rescueSteps(rival, group, shell)),
+    fix: (adviceWriter) => rivals.flatMap((rival) => rescueSteps(rival, group, adviceWriter)),
     explains: [
       ...effectsAt([...rivals, ...misled], 'disagreement', 'broken-replication'),
       ...failoverEffects(group),
@@ -41,23 +41,23 @@ export function* splitBrain(group: Group): Iterable<Risk> {
 
 /** Without a trial write, a master counts unless its INFO shows that it refuses. A durable one needs replicas to acknowledge a write. */
 function mayAcceptWrites(server: Server): boolean {
-  const { answer, info, problem } = server;
+  const { response, info, problem } = server;
   // A server that refuses this program may still serve its existing clients. The sentinels report its role.
-  if (answer === null)
+  if (response === null)
     return isResponding(problem) && info.get('role') === 'master' && !info.has('durable_state');
   // At maxmemory it still accepts the writes that remove data.
-  if (acceptsWrites(server).value === false && answer.write?.code !== 'OOM') return false;
+  if (acceptsWrites(server).value === false && response.write?.code !== 'OOM') return false;
   return !lacksReplicas(server) && info.get('cluster_state') !== 'fail' && info.get('loading') !== '1';
 }
 
-function rescueSteps(rival: Server, { master, electors }: Group, shell: Shell): Step[] {
-  const { host, port } = partsOf(master.address);
+function rescueSteps(rival: Server, { master, electors }: Group, adviceWriter: AdviceWriter): Step[] {
+  const { host, port } = splitAddress(master.address);
   const rescue = advice(
     `Before you repair the network, stop the clients of ${rival.name}, and copy the data that you need from it, for example with BGSAVE.`,
   );
   if (electors !== 'sentinels') return [rescue];
   const warning = `To end its writes now, let it follow ${master.name}. That loses every key that only ${rival.name} has:`;
-  return [rescue, ...shell.discard(warning, rival, 'REPLICAOF', host, port)];
+  return [rescue, ...adviceWriter.discard(warning, rival, 'REPLICAOF', host, port)];
 }
 
 function namesOf(instances: readonly { readonly name: string }[]): string {

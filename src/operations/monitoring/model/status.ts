@@ -2,7 +2,7 @@
  * The model of a topology. `vedette status`, the dashboard, the metrics, the health checks and the table of `vedette up` all show it. It is
  * plain data without passwords, and it is the JSON that docs/reference/monitoring.md describes.
  */
-import type { VoterState, Wait } from '../../../failover/durable/wait.js';
+import type { AwaitedVoterState, Wait } from '../../../failover/durable/wait-reason.js';
 import { counted } from '../../../base/text/format.js';
 import type { Action } from './advice/step.js';
 import type { Fact } from './facts/fact.js';
@@ -18,7 +18,7 @@ export interface Status {
   readonly health: Health;
   /** The health in one sentence. */
   readonly summary: string;
-  readonly members: readonly MemberStatus[];
+  readonly members: readonly InstanceStatus[];
   readonly groups: readonly GroupStatus[];
   /** The findings, the most severe first. */
   readonly findings: readonly Finding[];
@@ -29,7 +29,7 @@ export interface Status {
   /** One sentence on the cost of a crash and of a partition. Only for healthy groups that are manually configured and not durable. */
   readonly exposure?: string;
   /** Only for `vedette serve`: its members, whose servers and ports for Sentinel clients are in `members`. */
-  readonly served?: readonly ServedMemberStatus[];
+  readonly served?: readonly ManagedMemberStatus[];
   /** The state of the backup; only for members of `vedette serve` with `--backup`. */
   readonly backup?: BackupStatus;
   /** The state of a migration; only while it keeps clients from writing. */
@@ -68,7 +68,7 @@ export interface BackupStatus {
 export type MemberState = 'up' | 'loading' | 'syncing' | 'unlinked' | 'suspected' | 'unreachable' | 'down';
 
 /** The status of one server, sentinel or cluster node. Figures are null where it does not respond or has none. */
-export interface MemberStatus {
+export interface InstanceStatus {
   readonly address: string;
   /** The instance's name in the sentences of the status. */
   readonly name: string;
@@ -104,9 +104,9 @@ export interface MemberStatus {
 }
 
 /** A server's own reason why it neither takes writes nor follows a master. */
-export type WaitStatus = Wait<{ readonly name: string; readonly state: VoterState }>;
+export type WaitStatus = Wait<{ readonly name: string; readonly state: AwaitedVoterState }>;
 
-export interface ServedMemberStatus {
+export interface ManagedMemberStatus {
   /** The name as in the member list. With `--shards` there is one entry for each server, such as `a.example/shard-2`. */
   readonly name: string;
   /** Only with `--shards`: the member that runs this server. */

@@ -1,7 +1,7 @@
 /** A topology in terms that are the same for Sentinel and Cluster. Verdicts and findings are made from it. */
 import type { EligibilityLimits, ReplicaFacts } from '../../../failover/replica-ranking.js';
-import { numberIn, partsOf, type Fields } from '../../../client/reply-text.js';
-import type { Answer, Problem, Reading } from '../reading/reading.js';
+import { numberIn, splitAddress, type Fields } from '../../../client/reply-text.js';
+import type { InstanceResponse, Problem, Reading } from '../reading/reading.js';
 
 /** An instance, with its own response and the voters' opinion of it. */
 export interface Peer {
@@ -11,8 +11,8 @@ export interface Peer {
   readonly name: string;
   readonly id: string;
   /** The instance's response, which may have come from another of its addresses. */
-  readonly answer: Answer | null;
-  readonly lastAnswer: Answer | null;
+  readonly response: InstanceResponse | null;
+  readonly lastResponse: InstanceResponse | null;
   /** Why this program gets no answer at `address`. */
   readonly problem: Problem | null;
   /** The instance responds to this program, or the voters have heard from it since it stopped doing so. */
@@ -54,7 +54,7 @@ export interface Hold {
 }
 
 /** A server at the address of a replica that is not known to be the group's. */
-export interface Stranger extends Hold {
+export interface ForeignServer extends Hold {
   readonly server: Server;
 }
 
@@ -67,7 +67,7 @@ export interface Group {
   readonly master: Server;
   readonly replicas: readonly Candidate[];
   /** Only under sentinels: servers at the addresses of replicas that are not known to be the group's. They are not among the replicas. */
-  readonly strangers?: readonly Stranger[];
+  readonly foreignServers?: readonly ForeignServer[];
   /** Only in a cluster: former masters that still claim its slots. They are among the spares. */
   readonly claimants?: readonly Server[];
   readonly limits: EligibilityLimits;
@@ -100,38 +100,40 @@ export interface Topology {
 }
 
 /** The responses by the ids of their instances. An instance may respond at several addresses. */
-export function answersById(readings: Iterable<Reading>): Map<string, Reading & { readonly answer: Answer }> {
-  const byId = new Map<string, Reading & { readonly answer: Answer }>();
+export function responsesById(
+  readings: Iterable<Reading>,
+): Map<string, Reading & { readonly response: InstanceResponse }> {
+  const byId = new Map<string, Reading & { readonly response: InstanceResponse }>();
   for (const reading of readings) {
-    const { answer, address } = reading;
-    const id = answer?.id || address;
-    if (answer !== null && !byId.has(id)) byId.set(id, { ...reading, answer });
+    const { response, address } = reading;
+    const id = response?.id || address;
+    if (response !== null && !byId.has(id)) byId.set(id, { ...reading, response });
   }
   return byId;
 }
 
-export function isVedette({ lastAnswer }: Pick<Peer, 'lastAnswer'>): boolean {
-  return lastAnswer?.info.has('vedette_version') === true;
+export function isVedette({ lastResponse }: Pick<Peer, 'lastResponse'>): boolean {
+  return lastResponse?.info.has('vedette_version') === true;
 }
 
-export function settingOf({ answer }: Peer, name: string): string | null {
-  return answer?.settings.get(name) ?? null;
+export function settingOf({ response }: Peer, name: string): string | null {
+  return response?.settings.get(name) ?? null;
 }
 
-export function numberSetting({ answer }: Peer, name: string): number | null {
-  return numberIn(answer?.settings, name);
+export function numberSetting({ response }: Peer, name: string): number | null {
+  return numberIn(response?.settings, name);
 }
 
 export const LOOPBACK = 'localhost';
 
 /** The host of an instance, as far as its address shows it. */
 export function machineOf({ address }: Pick<Peer, 'address'>): string {
-  const { host } = partsOf(address);
+  const { host } = splitAddress(address);
   return /^(127\.|::1$)/.test(host) ? LOOPBACK : host;
 }
 
 /** The value that most items have. Of equally frequent ones the first. */
-export function commonest<Value>(values: readonly Value[]): Value | undefined {
+export function mostCommon<Value>(values: readonly Value[]): Value | undefined {
   const counts = new Map<Value, number>();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
   return [...counts].sort((a, b) => b[1] - a[1])[0]?.[0];
@@ -143,7 +145,7 @@ export const compareAddresses = new Intl.Collator('en', { numeric: true }).compa
 /** Whether the server is in a durable group that needs no sentinel to find its master. */
 export function electsByItself(server: Server): boolean {
   return (
-    server.answer?.cluster === null &&
+    server.response?.cluster === null &&
     server.info.has('durable_state') &&
     (numberSetting(server, 'durable-election-timeout') ?? 0) > 0
   );

@@ -8,11 +8,11 @@ import { compareAddresses, type Group, type Peer, type Server, type Topology } f
 export function standaloneTopology(readings: Readings): Topology {
   const servers = readings.seeds
     .map((address) => serverOf(readings, address, []))
-    .filter(({ lastAnswer }) => lastAnswer !== null);
-  const masterOf = ({ lastAnswer }: Server): string | null =>
-    lastAnswer!.info.get('role') === 'master'
+    .filter(({ lastResponse }) => lastResponse !== null);
+  const masterOf = ({ lastResponse }: Server): string | null =>
+    lastResponse!.info.get('role') === 'master'
       ? null
-      : addressIn(lastAnswer!.info, 'master_host', 'master_port');
+      : addressIn(lastResponse!.info, 'master_host', 'master_port');
   const masters = servers.filter((server) => masterOf(server) === null);
   const groups = masters.map((master) =>
     groupOf(
@@ -32,8 +32,8 @@ export function standaloneTopology(readings: Readings): Topology {
 export function rememberedTopology(readings: Readings): Topology | null {
   const { byAddress, names } = readings;
   const memories = [...byAddress.values()]
-    .flatMap(({ address, lastAnswer }) =>
-      (lastAnswer?.masters ?? []).map((view) => ({ address, view, atMs: lastAnswer!.atMs })),
+    .flatMap(({ address, lastResponse }) =>
+      (lastResponse?.masters ?? []).map((view) => ({ address, view, atMs: lastResponse!.atMs })),
     )
     .filter(({ view }) => names.includes(view.name))
     .sort((a, b) => epochOf(b.view) - epochOf(a.view) || b.atMs - a.atMs);

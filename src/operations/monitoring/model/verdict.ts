@@ -8,7 +8,7 @@ import { counted, formatBytes, formatDuration, listed } from '../../../base/text
 import { clusterElection } from './cluster-election.js';
 import { fileProblem, type Doubt, type Elect, type Election } from './election.js';
 import { acceptsWrites } from './facts/fact.js';
-import { blame, blameFaulty } from './findings/rule.js';
+import { causedByInstance, causedByFaulty } from './findings/rule.js';
 import { hasLostData } from './guards.js';
 import { lagOf } from './replica-facts.js';
 import { doubtsAboutSuccessor, expiredCertificates, risksOf, wrongSuspicion, type Risk } from './risks.js';
@@ -25,7 +25,7 @@ import {
   type Group,
   type Peer,
 } from './topology.js';
-import { doubtAboutWrites, outageOf, refusesPing, type Outage } from './writes.js';
+import { doubtAboutWrites, outageOf, refusesPing, type Outage } from './write-availability.js';
 
 /** A verdict, with the parts from which findings are made. */
 export interface Judgement {
@@ -35,7 +35,7 @@ export interface Judgement {
   readonly isOverdue: boolean;
   readonly votes: Election['votes'];
   /** Why no replica would take over, apart from missing votes. */
-  readonly replicaObstacle: string | null;
+  readonly replicaBlocker: string | null;
   readonly risks: readonly Risk[];
   readonly doubts: readonly Doubt[];
 }
@@ -56,36 +56,36 @@ const ELECTIONS: Readonly<Record<Group['electors'], Elect>> = {
 export function judge(group: Group, timeMs: number): Judgement {
   const election = ELECTIONS[group.electors](group, new Set());
   const { votes, refused } = election;
-  const replicaObstacle = replicaObstacleIn(election, group);
-  const obstacle = voteObstacleIn(election, group) ?? replicaObstacle;
-  const cause = causeOfOutage(group, obstacle);
+  const replicaBlocker = replicaBlockerIn(election, group);
+  const blocker = voteBlockerIn(election, group) ?? replicaBlocker;
+  const cause = outageCauseOf(group, blocker);
   const outage = cause?.text ?? null;
   const { isAlive, lastHeardMs } = group.master;
   const isOverdue = !isAlive && timeMs - (lastHeardMs ?? timeMs) > 2 * group.takesMs + OVERDUE_MARGIN_MS;
-  const winners = obstacle === null ? election.winners : [];
-  const ownRisks =
-    obstacle === null
+  const winners = blocker === null ? election.winners : [];
+  const directRisks =
+    blocker === null
       ? [...risksOf(election, group), ...expiredCertificates([group.master, ...winners], timeMs)]
       : [];
-  const hostLoss = outage === null && obstacle === null ? hostLossOf(group) : null;
+  const hostLoss = outage === null && blocker === null ? hostLossOf(group) : null;
   const risks = [
     ...splitBrain(group),
     ...(outage === null ? wrongSuspicion(group) : []),
-    ...(ownRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : ownRisks),
+    ...(directRisks.length === 0 && hostLoss?.risk ? [hostLoss.risk] : directRisks),
   ];
   const doubts = [
     ...(outage === null ? [doubtAboutWrites(group.master) ?? []].flat() : []),
     ...election.doubts,
-    ...(obstacle === null ? doubtsAboutSuccessor(election, group) : []),
+    ...(blocker === null ? doubtsAboutSuccessor(election, group) : []),
     ...(hostLoss?.doubts ?? []),
   ].filter((doubt, index, all) => all.findIndex(({ text }) => text === doubt.text) === index);
-  const isProven = obstacle === null && risks.length === 0 && !doubts.some(({ isDecisive }) => isDecisive);
+  const isProven = blocker === null && risks.length === 0 && !doubts.some(({ isDecisive }) => isDecisive);
   const [best, ...rivals] = winners;
   const facts: Omit<Verdict, 'text'> = {
     health: outage !== null ? 'down' : isProven ? 'healthy' : 'at-risk',
     acceptsWrites: acceptsWrites(group.master),
     outage,
-    obstacle,
+    obstacle: blocker,
     refused,
     successor: best?.address ?? null,
     rivals: rivals.map(({ address }) => address),
@@ -96,27 +96,27 @@ export function judge(group: Group, timeMs: number): Judgement {
     unchecked: doubts.map(({ text }) => text),
     successorsWithoutHost: (hostLoss?.winners ?? winners).map(({ address }) => address),
   };
-  const tellsLoss = !risks.some(({ code }) => code === 'broken-replication');
+  const mentionsLoss = !risks.some(({ code }) => code === 'broken-replication');
   return {
     verdict: {
       ...facts,
-      text: textOf(facts, group, { tellsLoss, isOverdue, result: resultOf(election, outage !== null) }),
+      text: textOf(facts, group, { mentionsLoss, isOverdue, result: resultOf(election, outage !== null) }),
     },
     cause,
     isOverdue,
     votes,
-    replicaObstacle,
+    replicaBlocker,
     risks,
     doubts,
   };
 }
 
 /** Sentinels that suspect a working master and cannot replace it do not stop its writes. With its own timer a group decides who leads. */
-function causeOfOutage(group: Group, obstacle: string | null): Outage | null {
+function outageCauseOf(group: Group, blocker: string | null): Outage | null {
   const { master, suspicion, electors } = group;
   const own = outageOf(group);
-  const isPowerless = electors === 'sentinels' && (obstacle !== null || electsByItself(master));
-  if (suspicion === null || isPowerless || !master.isAlive || (own !== null && master.answer === null))
+  const isPowerless = electors === 'sentinels' && (blocker !== null || electsByItself(master));
+  if (suspicion === null || isPowerless || !master.isAlive || (own !== null && master.response === null))
     return own;
   return own !== null && (refusesPing(master) || hasLostData(group))
     ? own
@@ -124,7 +124,7 @@ function causeOfOutage(group: Group, obstacle: string | null): Outage | null {
 }
 
 /** Among servers each candidate counts its own votes. */
-function voteObstacleIn({ votes: { known, working, needed } }: Election, { electors }: Group): string | null {
+function voteBlockerIn({ votes: { known, working, needed } }: Election, { electors }: Group): string | null {
   if (known === 0) return 'no sentinel is known';
   const noun = electors === 'sentinels' ? 'sentinel' : 'master';
   const voters = working === 0 ? `no ${noun}` : `only ${counted(working, noun)}`;
@@ -140,7 +140,7 @@ function resultOf({ winners }: Election, isDown = false): string {
   return `${isDown ? 'The' : 'the'} servers would elect a master, but clients that ask the sentinels would not find it`;
 }
 
-function replicaObstacleIn({ winners, refused }: Election, group: Group): string | null {
+function replicaBlockerIn({ winners, refused }: Election, group: Group): string | null {
   if (winners.length > 0) return null;
   if (refused.length === 0) return 'it has no replica';
   return listed(refused.map(({ replica, reason }) => `${nameIn(group, replica)} (${reason})`));
@@ -157,11 +157,11 @@ function hostLossOf(group: Group): HostLoss | null {
   const members = others.filter((member) => machineOf(member) === host);
   if (host === LOOPBACK || members.length === others.length || members.length === 0) return null;
   const election = ELECTIONS[group.electors](group, new Set(members));
-  const obstacle = voteObstacleIn(election, group) ?? replicaObstacleIn(election, group);
+  const blocker = voteBlockerIn(election, group) ?? replicaBlockerIn(election, group);
   const cause =
-    obstacle === null ? [...risksOf(election, group)].at(0)?.text : `${resultOf(election)}: ${obstacle}`;
-  const winners = obstacle === null ? election.winners : [];
-  const doubts = [...election.doubts, ...(obstacle === null ? doubtsAboutSuccessor(election, group) : [])];
+    blocker === null ? [...risksOf(election, group)].at(0)?.text : `${resultOf(election)}: ${blocker}`;
+  const winners = blocker === null ? election.winners : [];
+  const doubts = [...election.doubts, ...(blocker === null ? doubtsAboutSuccessor(election, group) : [])];
   if (cause === undefined) return { winners, doubts, risk: null };
   const lacksVotes = election.votes.working < election.votes.needed;
   const risk: Risk = {
@@ -169,12 +169,12 @@ function hostLossOf(group: Group): HostLoss | null {
     title: 'A master shares its host with members that its failover needs',
     text: `if the host ${host} failed, ${cause}`,
     members: [master, ...members],
-    fix: (shell) => [lacksVotes ? shell.addVoter(voters) : shell.addReplica(master)],
+    fix: (adviceWriter) => [lacksVotes ? adviceWriter.addVoter(voters) : adviceWriter.addReplica(master)],
     causedBy: [
-      ...blameFaulty(others.filter(({ isAlive }) => !isAlive)),
+      ...causedByFaulty(others.filter(({ isAlive }) => !isAlive)),
       ...voters
         .filter((voter) => fileProblem(voter, group.electors === 'sentinels' ? group.name : '') !== null)
-        .map((voter) => blame(voter, 'unwritable-file')),
+        .map((voter) => causedByInstance(voter, 'unwritable-file')),
     ],
   };
   return { winners, doubts, risk };
@@ -183,7 +183,7 @@ function hostLossOf(group: Group): HostLoss | null {
 function textOf(
   facts: Omit<Verdict, 'text'>,
   group: Group,
-  { tellsLoss, isOverdue, result }: { tellsLoss: boolean; isOverdue: boolean; result: string },
+  { mentionsLoss, isOverdue, result }: { mentionsLoss: boolean; isOverdue: boolean; result: string },
 ): string {
   const { outage, obstacle, successor, rivals, risks, unchecked, successorsWithoutHost } = facts;
   const { master, takesMs, takesAfterExitMs, takesIfBusyMs } = group;
@@ -208,7 +208,7 @@ function textOf(
     );
     if (successorsWithoutHost.length > 0 && !successorsWithoutHost.includes(successor))
       sentences.push(`If its host failed, ${nameOf(successorsWithoutHost[0])} would.`);
-    if (tellsLoss) sentences.push(facts.loss!);
+    if (mentionsLoss) sentences.push(facts.loss!);
   }
   if (risks.length > 0) sentences.push(`But ${risks[0]}.`);
   if (unchecked.length > 0) sentences.push(`It is unknown ${unchecked.join(', and ')}.`);

@@ -2,7 +2,7 @@
 import { ReplyError, type Reply } from '../../../client/reply.js';
 import type { Clock } from '../../../base/platform/platform.js';
 
-const DENIAL_LASTS_MS = 60_000;
+const DENIAL_BACKOFF_MS = 60_000;
 
 export class Denials {
   private readonly byName = new Map<
@@ -12,12 +12,12 @@ export class Denials {
 
   constructor(private readonly clock: Clock) {}
 
-  async ask(args: readonly string[], send: () => Promise<Reply | Error>): Promise<Reply | Error> {
+  async request(args: readonly string[], send: () => Promise<Reply | Error>): Promise<Reply | Error> {
     const name = args.slice(0, 2).join(' ');
     const denial = this.of(name);
     if (denial !== null) return denial;
     const reply = await send();
-    this.note(name, reply);
+    this.record(name, reply);
     return reply;
   }
 
@@ -26,13 +26,13 @@ export class Denials {
     return denial !== undefined && this.clock.monotonicMs() < denial.untilMs ? denial.reply : null;
   }
 
-  note(name: string, reply: Reply | Error): void {
+  record(name: string, reply: Reply | Error): void {
     if (!(reply instanceof ReplyError) || reply.code !== 'NOPERM') return;
     // No verdict needs these commands, so a user may lack their permissions permanently.
     const backoffMs = /^(SLOWLOG|ACL LOG|SENTINEL CONFIG)/.test(name)
       ? 2 * (this.byName.get(name)?.lastsMs ?? 0)
       : 0;
-    const lastsMs = Math.max(DENIAL_LASTS_MS, backoffMs);
+    const lastsMs = Math.max(DENIAL_BACKOFF_MS, backoffMs);
     this.byName.set(name, { reply, lastsMs, untilMs: this.clock.monotonicMs() + lastsMs });
   }
 }

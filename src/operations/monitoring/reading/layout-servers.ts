@@ -4,8 +4,8 @@
  */
 import { formatAddress } from '../../../client/address.js';
 import { addressOf, isMemberName, nameAt } from '../../../member/model/member-list.js';
-import { addressIn, partsOf } from '../../../client/reply-text.js';
-import type { Answer } from './reading.js';
+import { addressIn, splitAddress } from '../../../client/reply-text.js';
+import type { InstanceResponse } from './reading.js';
 
 /**
  * The members' servers that a server or a port for Sentinel clients names.
@@ -14,7 +14,7 @@ import type { Answer } from './reading.js';
  */
 export function layoutServersIn(
   address: string,
-  { info, masters }: Answer,
+  { info, masters }: InstanceResponse,
   mayHaveSentinels: boolean,
 ): string[] {
   const followed =
@@ -22,7 +22,7 @@ export function layoutServersIn(
   const voters = info.get('durable_replicas')?.match(/[^,]+/g) ?? [];
   const ofPorts = masters.flatMap(({ master, fields, replicas, sentinels }) => {
     const ofMembers = [address, ...sentinels.map((each) => addressIn(each))]
-      .map((port) => nameAt(partsOf(port), 'sentinel'))
+      .map((port) => nameAt(splitAddress(port), 'sentinel'))
       .filter(isMemberName)
       .map((name) => formatAddress(addressOf(name, 'server')));
     const isManual = mayHaveSentinels && !ofMembers.includes(master);

@@ -3,16 +3,16 @@ import type { Credentials } from '../../../client/credentials.js';
 import type { MemberList } from '../../../member/model/member-list.js';
 import type { Report } from '../../../member/model/report.js';
 import { DEFAULT_TIMEOUT_MS, type Target } from './survey.js';
-import { ReportedGroup } from '../model/served/reported-group.js';
-import { PLAIN_ORDERS, type OrderWords } from '../model/served/command-words.js';
+import { ReportedGroup } from '../model/managed/reported-group.js';
+import { PLAIN_COMMANDS, type AdminCommandArgs } from '../model/managed/admin-command-steps.js';
 
 export function targetOfMembers(
   list: MemberList,
   credentials: Credentials,
   reports: () => readonly Report[] = () => [],
-  words: OrderWords = PLAIN_ORDERS,
+  commandArgs: AdminCommandArgs = PLAIN_COMMANDS,
 ): Target {
-  const first = new ReportedGroup(list, reports(), words);
+  const first = new ReportedGroup(list, reports(), commandArgs);
   return {
     mode: first.list.isCluster ? 'cluster' : 'sentinel',
     seeds: first.seeds,
@@ -20,6 +20,6 @@ export function targetOfMembers(
     serverCredentials: credentials,
     sentinelCredentials: credentials,
     timeoutMs: DEFAULT_TIMEOUT_MS,
-    group: () => new ReportedGroup(list, reports(), words),
+    group: () => new ReportedGroup(list, reports(), commandArgs),
   };
 }

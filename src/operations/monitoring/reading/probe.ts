@@ -6,18 +6,24 @@ import { ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { codeOf, isSystemError, systemErrorText } from '../../../base/platform/system-errors.js';
-import type { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import type { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { Denials } from './denials.js';
-import { numberIn, partsOf, printable, type Fields } from '../../../client/reply-text.js';
-import { askMember, type Ask } from './questions.js';
-import { Trials } from './trials.js';
-import { isResponding, type Answer, type MemberKind, type Problem, type Reading } from './reading.js';
+import { numberIn, splitAddress, printable, type Fields } from '../../../client/reply-text.js';
+import { queryInstance, type SendCommand } from './instance-queries.js';
+import { DryRuns } from './dry-runs.js';
+import {
+  isResponding,
+  type InstanceResponse,
+  type InstanceKind,
+  type Problem,
+  type Reading,
+} from './reading.js';
 
 export type ProbePlatform = ClientPlatform & Pick<Platform, 'clock' | 'hash'>;
 
 export interface ProbeOptions {
   readonly address: string;
-  readonly kind: MemberKind;
+  readonly kind: InstanceKind;
   readonly credentials: Credentials;
   /** The only master that a sentinel is checked for; null for all. */
   readonly masterName: string | null;
@@ -39,8 +45,8 @@ const DENIALS = new Map<string, Problem['denial']>([
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 const FULL = /^ERR max number of clients/;
 /** The shortest period for a rate. Over a shorter one a single command would look like a high rate. */
-const SHORTEST_RATE_MS = 150;
-const LOOK_UP_MS = 500;
+const MIN_RATE_MS = 150;
+const DNS_TIMEOUT_MS = 500;
 /** A server refuses a connection as soon as it accepts it, so one round trip is enough. */
 const MAX_REFUSAL_MS = 300;
 const SILENT_NAME_SERVER = 'the name server does not answer this machine';
@@ -49,9 +55,9 @@ export class Probe {
   /** The latest reading; null until the first attempt has ended. */
   reading: Reading | null = null;
   private connection: ClientConnection | null = null;
-  private underWay: Promise<void> | null = null;
+  private inProgress: Promise<void> | null = null;
   private isClosed = false;
-  private readonly trials: Trials;
+  private readonly dryRuns: DryRuns;
   private readonly denials: Denials;
 
   constructor(
@@ -59,7 +65,7 @@ export class Probe {
     readonly options: ProbeOptions,
   ) {
     this.denials = new Denials(platform.clock);
-    this.trials = new Trials(platform, options, this.denials, () => this.open());
+    this.dryRuns = new DryRuns(platform, options, this.denials, () => this.open());
   }
 
   /**
@@ -67,10 +73,10 @@ export class Probe {
    * @param isBrief leave out the settings, and the view of a cluster that seems unchanged
    */
   read(isBrief = false): Promise<void> {
-    return (this.underWay ??= this.attempt(isBrief).finally(() => (this.underWay = null)));
+    return (this.inProgress ??= this.attempt(isBrief).finally(() => (this.inProgress = null)));
   }
 
-  readonly ask: Ask = (...args) => this.send(args);
+  readonly request: SendCommand = (...args) => this.send(args);
 
   private send(args: readonly string[]): Promise<Reply> {
     return new Promise<Reply>((resolve, reject) => {
@@ -81,15 +87,15 @@ export class Probe {
   }
 
   /** Sends a command that this program's user may lack the permission for. Resolves to the error if the connection fails. */
-  askIfAllowed(args: readonly string[]): Promise<Reply | Error> {
-    return this.denials.ask(args, () => this.send(args).catch((error: Error) => error));
+  requestIfAllowed(args: readonly string[]): Promise<Reply | Error> {
+    return this.denials.request(args, () => this.send(args).catch((error: Error) => error));
   }
 
   /** Opens a further connection, which the caller closes. */
   open(): ClientConnection {
     const { address, timeoutMs, credentials, clientName } = this.options;
     const connection = new ClientConnection(this.platform, {
-      address: partsOf(address),
+      address: splitAddress(address),
       connectTimeoutMs: timeoutMs,
       callTimeoutMs: timeoutMs,
     });
@@ -106,7 +112,7 @@ export class Probe {
 
   close(): void {
     this.isClosed = true;
-    this.trials.close();
+    this.dryRuns.close();
     this.connection?.close();
   }
 
@@ -114,22 +120,22 @@ export class Probe {
     const connection = this.open();
     connection.once('close', () => {
       this.connection = null;
-      if (!this.isClosed && this.underWay === null && this.reading?.answer) this.options.onDisconnect();
+      if (!this.isClosed && this.inProgress === null && this.reading?.response) this.options.onDisconnect();
     });
     return connection;
   }
 
   private async attempt(isBrief: boolean, isRepeated = false): Promise<void> {
     const { address, kind } = this.options;
-    const earlier = this.reading?.answer ?? null;
+    const earlier = this.reading?.response ?? null;
     const atMs = this.platform.clock.monotonicMs();
     const observedMs = Math.round(this.platform.clock.nowMs());
     const wasConnected = this.connection !== null;
     try {
       const reusable = isBrief && wasConnected ? earlier : null;
-      const facts = await askMember(this.ask, kind, reusable, atMs);
-      const tried = await this.trials.run(facts, reusable);
-      const answer = {
+      const facts = await queryInstance(this.request, kind, reusable, atMs);
+      const tried = await this.dryRuns.run(facts, reusable);
+      const response = {
         ...facts,
         ...tried,
         atMs,
@@ -140,7 +146,15 @@ export class Probe {
         streamBytesPerSecond: streamRate(facts.info, atMs, earlier),
         applicationCommandsPerSecond: commandRate(facts.info, atMs, earlier),
       };
-      this.reading = { address, kind, answer, problem: null, lastAnswer: answer, observedMs, lostMs: null };
+      this.reading = {
+        address,
+        kind,
+        response,
+        problem: null,
+        lastResponse: response,
+        observedMs,
+        lostMs: null,
+      };
     } catch (error) {
       if (!isError(error)) throw error;
       const sinceMs = this.reading?.problem?.sinceMs ?? atMs;
@@ -150,14 +164,14 @@ export class Probe {
       const wasClosed = !isRepeated && error instanceof ClientError && error.code === 'CLOSED';
       if ((wasConnected || wasClosed) && problem.kind === 'refused' && !this.isClosed)
         return this.attempt(false, true);
-      const isUnresolved = problem.isReached === false && !wasConnected && !(await this.endsLookUp());
+      const isUnresolved = problem.isReached === false && !wasConnected && !(await this.resolvesInTime());
       const cause = isUnresolved
         ? { ...problem, isUnresolved, text: SILENT_NAME_SERVER }
         : await this.withRefusal(problem);
-      const { lastAnswer = null, lostMs: lostBeforeMs = null, problem: before } = this.reading ?? {};
+      const { lastResponse = null, lostMs: lostBeforeMs = null, problem: before } = this.reading ?? {};
       const wasAlive = earlier !== null || isResponding(before);
       const lostMs = isResponding(cause) ? null : wasAlive ? observedMs : lostBeforeMs;
-      this.reading = { address, kind, answer: null, problem: cause, lastAnswer, observedMs, lostMs };
+      this.reading = { address, kind, response: null, problem: cause, lastResponse, observedMs, lostMs };
     }
   }
 
@@ -168,7 +182,7 @@ export class Probe {
   private async withRefusal(problem: Problem): Promise<Problem> {
     if (problem.isDropped !== true || problem.speaksTls === true || this.isClosed) return problem;
     const { address, timeoutMs } = this.options;
-    const connection = new ClientConnection(this.platform, { address: partsOf(address) });
+    const connection = new ClientConnection(this.platform, { address: splitAddress(address) });
     const timer = this.platform.timers.after(Math.min(timeoutMs, MAX_REFUSAL_MS), () => connection.close());
     const error = await new Promise<Error | null>((resolve) => connection.once('close', resolve));
     timer.cancel();
@@ -177,14 +191,14 @@ export class Probe {
   }
 
   /** Whether the instance's name resolves in time. An IP address, and a name that has resolved before, need no DNS server. */
-  private endsLookUp(): Promise<boolean> {
+  private resolvesInTime(): Promise<boolean> {
     const { network, timers } = this.platform;
     return new Promise((resolve) => {
-      const timer = timers.after(LOOK_UP_MS, () => {
+      const timer = timers.after(DNS_TIMEOUT_MS, () => {
         resolution.cancel();
         resolve(false);
       });
-      const resolution = network.resolve(partsOf(this.options.address).host, () => {
+      const resolution = network.resolve(splitAddress(this.options.address).host, () => {
         timer.cancel();
         resolve(true);
       });
@@ -192,16 +206,16 @@ export class Probe {
   }
 }
 
-function streamRate(info: Fields, atMs: number, earlier: Answer | null): number | null {
+function streamRate(info: Fields, atMs: number, earlier: InstanceResponse | null): number | null {
   if (earlier === null || earlier.info.get('master_replid') !== info.get('master_replid')) return null;
-  if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.streamBytesPerSecond;
+  if (atMs - earlier.atMs < MIN_RATE_MS) return earlier.streamBytesPerSecond;
   const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'master_repl_offset') ?? 0);
   return (Math.max(0, to - from) * 1000) / (atMs - earlier.atMs);
 }
 
-function commandRate(info: Fields, atMs: number, earlier: Answer | null): number | null {
+function commandRate(info: Fields, atMs: number, earlier: InstanceResponse | null): number | null {
   if (earlier === null) return null;
-  if (atMs - earlier.atMs < SHORTEST_RATE_MS) return earlier.applicationCommandsPerSecond;
+  if (atMs - earlier.atMs < MIN_RATE_MS) return earlier.applicationCommandsPerSecond;
   const [from, to] = [earlier.info, info].map((fields) => numberIn(fields, 'application_commands'));
   if (from === null || to === null) return null;
   return Math.round((Math.max(0, to - from) * 1000) / (atMs - earlier.atMs));

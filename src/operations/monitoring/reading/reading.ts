@@ -1,14 +1,14 @@
 /** The responses of the instances of a topology. The model is built from these values alone. */
 import type { NodeView } from '../../../client/cluster-nodes.js';
-import type { Check, CheckResult } from '../../../failover/checks.js';
-import type { ReportedGroup } from '../model/served/reported-group.js';
+import type { Check, CheckResult } from '../../../failover/failover-checks.js';
+import type { ReportedGroup } from '../model/managed/reported-group.js';
 import type { Fields } from '../../../client/reply-text.js';
 
 /** `standalone`: only the given servers are read. */
 export type Mode = 'sentinel' | 'cluster' | 'standalone';
 
 /** Which queries an instance gets: those for a sentinel, for a server that sentinels monitor, or for a cluster node. */
-export type MemberKind = 'sentinel' | 'server' | 'node';
+export type InstanceKind = 'sentinel' | 'server' | 'node';
 
 export interface Problem {
   /**
@@ -57,7 +57,7 @@ export interface ClusterView {
   /** When each node last replied to a PING, on the monotonic clock. */
   readonly heardMs: ReadonlyMap<string, number>;
   /** For how long each node has left a PING without a reply. */
-  readonly unansweredMs: ReadonlyMap<string, number>;
+  readonly pendingPingMs: ReadonlyMap<string, number>;
   readonly myself: NodeView;
   readonly nodes: ReadonlyMap<string, NodeView>;
   /** A text that is equal in two views that give all slots to the same owners. */
@@ -67,7 +67,7 @@ export interface ClusterView {
 }
 
 /** The reply of a master to a write that was queued and then discarded. */
-export interface WriteTrial {
+export interface WriteDryRun {
   /** QUEUED, the code of the error, or TIMEOUT. */
   readonly code: string;
   readonly text: string;
@@ -83,7 +83,7 @@ export interface User {
 export type Refusals = ReadonlyMap<string, CheckResult>;
 
 /** The permissions at a server. A value is null if the server does not reveal it to this program. */
-export interface Rights {
+export interface Permissions {
   readonly users: ReadonlyMap<string, User> | null;
   /** The hash of the server's `masterauth`, for comparison with the users of other servers. */
   readonly masterauthHash: string;
@@ -125,14 +125,14 @@ export interface Checks {
    * The instance's self-checks: the replies to SENTINEL CKFAILOVER by master name, or that to CONFIG CKFAILOVER under the empty name. Stock
    * instances have none.
    */
-  readonly own: ReadonlyMap<string, readonly Check[]>;
+  readonly selfChecks: ReadonlyMap<string, readonly Check[]>;
   /** The permissions at a server; null for a sentinel. */
-  readonly rights: Rights | null;
+  readonly rights: Permissions | null;
   /** For a sentinel: its `sentinel-user`, if that user may not ask it for a vote. */
   readonly userWithoutVote?: string;
 }
 
-export interface Answer {
+export interface InstanceResponse {
   /** When the queries were sent, on the monotonic clock. */
   readonly atMs: number;
   /** The id by which other instances know this one. */
@@ -153,18 +153,18 @@ export interface Answer {
   readonly masters: readonly SentinelView[];
   readonly cluster: ClusterView | null;
   /** The result of a dry-run write; null if the instance is no master, or if this program may not try one. */
-  readonly write: WriteTrial | null;
+  readonly write: WriteDryRun | null;
   readonly checks: Checks;
 }
 
 export interface Reading {
   readonly address: string;
-  readonly kind: MemberKind;
+  readonly kind: InstanceKind;
   /** The instance's response; null exactly if there is a problem. */
-  readonly answer: Answer | null;
+  readonly response: InstanceResponse | null;
   readonly problem: Problem | null;
   /** The latest answer, also while there is a problem. */
-  readonly lastAnswer: Answer | null;
+  readonly lastResponse: InstanceResponse | null;
   /** When the instance was last queried, on the wall clock. */
   readonly observedMs: number;
   /** When the instance stopped responding, on the wall clock; null if this program has not seen that. */
@@ -179,7 +179,7 @@ export interface Readings {
   readonly timeMs: number;
   /** The wall-clock time minus the monotonic one. */
   readonly clockShiftMs: number;
-  readonly logins?: LoginWords;
+  readonly logins?: LoginArgs;
   /** The addresses that the user has given. */
   readonly seeds: readonly string[];
   /** The names of the masters of interest. Empty for a cluster. */
@@ -188,7 +188,7 @@ export interface Readings {
 }
 
 /** The options with which vedette-cli logs in as this program does. */
-export interface LoginWords {
+export interface LoginArgs {
   readonly server: readonly string[];
   readonly sentinel: readonly string[];
 }

@@ -3,14 +3,14 @@ import { EventEmitter } from 'eventemitter3';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
 import type { Credentials } from '../../../client/credentials.js';
 import { SentinelLogins } from '../../../client/sentinel-logins.js';
-import { OBSERVER_NAME } from '../../../base/resp/observers.js';
+import { OBSERVER_NAME } from '../../../base/resp/well-known-names.js';
 import { delay } from '../../../base/platform/delay.js';
 import type { MembersLoad } from '../load/sample.js';
-import { addressIn, listedReplicas, partsOf } from '../../../client/reply-text.js';
-import type { ReportedGroup } from '../model/served/reported-group.js';
+import { addressIn, listedReplicas, splitAddress } from '../../../client/reply-text.js';
+import type { ReportedGroup } from '../model/managed/reported-group.js';
 import { layoutServersIn } from './layout-servers.js';
 import { Probe, type ProbePlatform } from './probe.js';
-import type { Answer, LoginWords, MemberKind, Mode, Reading, Readings } from './reading.js';
+import type { InstanceResponse, LoginArgs, InstanceKind, Mode, Reading, Readings } from './reading.js';
 
 /** A topology, and how to log in to its instances. */
 export interface Target {
@@ -22,22 +22,22 @@ export interface Target {
   readonly serverCredentials: Credentials;
   readonly sentinelCredentials: Credentials;
   /** The login options for the commands that findings advise. */
-  readonly logins?: LoginWords;
+  readonly logins?: LoginArgs;
   /** The timeout for each reply. */
   readonly timeoutMs: number;
   /** Present if members of `vedette serve` run the servers. */
   readonly group?: () => ReportedGroup;
-  readonly askMembersLoad?: () => Promise<MembersLoad>;
+  readonly queryMembersLoad?: () => Promise<MembersLoad>;
 }
 
 /** A sentinel pings once a second. After a longer silence its own view tells whether only this program is cut off. */
 export const DEFAULT_TIMEOUT_MS = 1500;
 /** The time between two readings, over which the rate of writes is measured. */
-const SECOND_LOOK_MS = 200;
+const SECOND_READING_DELAY_MS = 200;
 /** A replica that its master refuses tries again after a second. */
 const REPLICA_RETRY_MS = 1300;
 
-const SEED_KINDS: Readonly<Record<Mode, MemberKind>> = {
+const SEED_KINDS: Readonly<Record<Mode, InstanceKind>> = {
   sentinel: 'sentinel',
   cluster: 'node',
   standalone: 'server',
@@ -97,13 +97,13 @@ export class Survey extends EventEmitter<SurveyEvents> {
    */
   async readAll(): Promise<Readings> {
     await Promise.all([...this.probes.values()].map((probe) => this.read(probe)));
-    const answering = [...this.probes.values()].filter(({ reading }) => reading?.answer);
-    const isComplete = answering.length === this.probes.size || this.target.mode !== 'cluster';
-    if (answering.length > 0) {
-      const hasRejected = answering.some(({ reading }) => (reading?.answer?.rejectedSyncs ?? 0) > 0);
+    const responding = [...this.probes.values()].filter(({ reading }) => reading?.response);
+    const isComplete = responding.length === this.probes.size || this.target.mode !== 'cluster';
+    if (responding.length > 0) {
+      const hasRejected = responding.some(({ reading }) => (reading?.response?.rejectedSyncs ?? 0) > 0);
       const mayRefuseReplica = hasRejected && this.target.group === undefined;
-      await delay(this.platform.timers, mayRefuseReplica ? REPLICA_RETRY_MS : SECOND_LOOK_MS);
-      await Promise.all(answering.map((probe) => this.read(probe, isComplete)));
+      await delay(this.platform.timers, mayRefuseReplica ? REPLICA_RETRY_MS : SECOND_READING_DELAY_MS);
+      await Promise.all(responding.map((probe) => this.read(probe, isComplete)));
     }
     return this.readings;
   }
@@ -114,16 +114,17 @@ export class Survey extends EventEmitter<SurveyEvents> {
     await probe.read(isBrief);
     if (this.isClosed) return;
     this.emit('reading', probe, previous);
-    const answer = probe.reading?.answer ?? null;
-    if (answer === null || (answer.cluster !== null && answer.cluster === previous?.answer?.cluster)) return;
+    const response = probe.reading?.response ?? null;
+    if (response === null || (response.cluster !== null && response.cluster === previous?.response?.cluster))
+      return;
     if (this.isExternal(probe.options.address, probe.options.kind)) return;
-    const group = answer.cluster === null ? this.target.group?.() : undefined;
+    const group = response.cluster === null ? this.target.group?.() : undefined;
     if (group !== undefined)
-      for (const address of layoutServersIn(probe.options.address, answer, group.mayHaveSentinels))
+      for (const address of layoutServersIn(probe.options.address, response, group.mayHaveSentinels))
         this.layoutServers.add(address);
     const mayNameServers =
       probe.options.kind !== 'sentinel' || !this.guardsPassword || this.seeds.includes(probe.options.address);
-    const unknown = [...this.namedBy(answer)].filter(
+    const unknown = [...this.namedBy(response)].filter(
       ([address, kind]) => !this.probes.has(address) && (kind === 'sentinel' || mayNameServers),
     );
     await Promise.all(unknown.map(([address, kind]) => this.read(this.add(address, kind))));
@@ -133,14 +134,16 @@ export class Survey extends EventEmitter<SurveyEvents> {
   forgetUnnamed(): void {
     const voters = [...this.probes.values()].filter(({ options }) => options.kind !== 'server');
     // A voter that has lost its state file knows nobody.
-    const informed = voters.filter(({ reading }) => reading?.answer && this.namedBy(reading.answer).size > 1);
+    const informed = voters.filter(
+      ({ reading }) => reading?.response && this.namedBy(reading.response).size > 1,
+    );
     if (2 * informed.length < voters.length) return;
-    const answers = [...this.probes.values()].flatMap(({ reading }) => reading?.answer ?? []);
-    const named = new Set(answers.flatMap((answer) => [...this.namedBy(answer).keys()]));
+    const responses = [...this.probes.values()].flatMap(({ reading }) => reading?.response ?? []);
+    const named = new Set(responses.flatMap((response) => [...this.namedBy(response).keys()]));
     for (const [address] of this.listed) named.add(address);
     for (const [address, probe] of this.probes) {
       // A sentinel does not name itself, and it may be the last one that answers.
-      if (named.has(address) || this.seeds.includes(address) || probe.reading?.answer?.masters.length)
+      if (named.has(address) || this.seeds.includes(address) || probe.reading?.response?.masters.length)
         continue;
       probe.close();
       this.probes.delete(address);
@@ -148,7 +151,7 @@ export class Survey extends EventEmitter<SurveyEvents> {
     }
   }
 
-  credentialsAt(address: HostAndPort, kind: MemberKind): Credentials {
+  credentialsAt(address: HostAndPort, kind: InstanceKind): Credentials {
     const { serverCredentials, sentinelCredentials } = this.target;
     if (kind !== 'sentinel') return this.isExternal(formatAddress(address), kind) ? {} : serverCredentials;
     return this.guardsPassword ? this.sentinelLogins.at(address) : sentinelCredentials;
@@ -169,14 +172,14 @@ export class Survey extends EventEmitter<SurveyEvents> {
   }
 
   /** The nodes of a cluster have proved the members' secret to the node that names them. */
-  private isExternal(address: string, kind: MemberKind): boolean {
+  private isExternal(address: string, kind: InstanceKind): boolean {
     if (kind !== 'server' || this.target.group === undefined) return false;
     return !this.layoutServers.has(address) && !this.listed.has(address);
   }
 
   private get names(): readonly string[] {
     if (this.target.name !== null) return [this.target.name];
-    const views = this.seeds.flatMap((seed) => this.probes.get(seed)?.reading?.lastAnswer?.masters ?? []);
+    const views = this.seeds.flatMap((seed) => this.probes.get(seed)?.reading?.lastResponse?.masters ?? []);
     return [...new Set(views.map(({ name }) => name))].sort();
   }
 
@@ -184,12 +187,12 @@ export class Survey extends EventEmitter<SurveyEvents> {
    * The instances that a group of `vedette serve` lists. Its servers work while their members hang, so they are probed without a member's
    * report.
    */
-  private get listed(): ReadonlyMap<string, MemberKind> {
+  private get listed(): ReadonlyMap<string, InstanceKind> {
     return this.target.group?.().instances ?? new Map();
   }
 
-  private namedBy({ masters, cluster, info }: Answer): Map<string, MemberKind> {
-    const named = new Map<string, MemberKind>();
+  private namedBy({ masters, cluster, info }: InstanceResponse): Map<string, InstanceKind> {
+    const named = new Map<string, InstanceKind>();
     // The replicas of a managed service have addresses that nobody else reaches.
     if (this.target.mode === 'standalone') return named;
     const isFollowing =
@@ -213,9 +216,9 @@ export class Survey extends EventEmitter<SurveyEvents> {
     return named;
   }
 
-  private add(address: string, kind: MemberKind): Probe {
+  private add(address: string, kind: InstanceKind): Probe {
     const { timeoutMs } = this.target;
-    const credentials = (): Credentials => this.credentialsAt(partsOf(address), kind);
+    const credentials = (): Credentials => this.credentialsAt(splitAddress(address), kind);
     const probe: Probe = new Probe(this.platform, {
       address,
       kind,

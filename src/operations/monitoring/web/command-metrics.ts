@@ -1,7 +1,7 @@
 /** The metrics of commands, with the names and labels of redis_exporter. The servers are asked for them at each scrape. */
 import { fieldsOfValue } from '../../../client/info.js';
 import type { Monitor } from '../live/monitor.js';
-import { answerOf, askAllInfo, askSlowLog, commandsIn, dataProbes, linesWith } from '../load/sample.js';
+import { replyOf, queryAllInfo, querySlowLog, commandsIn, dataProbes, linesWith } from '../load/sample.js';
 import { numberIn, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
 import { EXPORTER_HELP, type Scrape } from './metrics.js';
@@ -9,7 +9,7 @@ import { EXPORTER_HELP, type Scrape } from './metrics.js';
 /**
  * The limits on series for one server. The commands are those that have taken the most time. No label has a key or the name of a client.
  */
-const MOST = { commands: 100, summaries: 20, percentiles: 5, errors: 32 };
+const SERIES_LIMITS = { commands: 100, summaries: 20, percentiles: 5, errors: 32 };
 
 export async function scrapeCommands(
   scrape: Scrape,
@@ -23,9 +23,9 @@ export async function scrapeCommands(
 async function scrapeServer(scrape: Scrape, probe: Probe): Promise<void> {
   const addr = probe.options.address;
   const [info, slowLog, length] = await Promise.all([
-    askAllInfo(probe),
-    askSlowLog(probe, addr, 1),
-    answerOf(probe, 'SLOWLOG', 'LEN'),
+    queryAllInfo(probe),
+    querySlowLog(probe, addr, 1),
+    replyOf(probe, 'SLOWLOG', 'LEN'),
   ]);
   const add = scrape.ofServer(addr);
   if (info !== null) scrapeCommandInfo(scrape, addr, info);
@@ -38,18 +38,18 @@ async function scrapeServer(scrape: Scrape, probe: Probe): Promise<void> {
 export function scrapeCommandInfo(scrape: Scrape, addr: string, info: Fields): void {
   const add = scrape.ofServer(addr);
   const commands = [...commandsIn(info).values()].sort((a, b) => b.microseconds - a.microseconds);
-  for (const { name: cmd, calls, microseconds, fields } of commands.slice(0, MOST.commands)) {
+  for (const { name: cmd, calls, microseconds, fields } of commands.slice(0, SERIES_LIMITS.commands)) {
     add('commands_total', calls, { cmd });
     add('commands_duration_seconds_total', microseconds / 1e6, { cmd });
     add('commands_rejected_calls_total', numberIn(fields, 'rejected_calls'), { cmd });
     add('commands_failed_calls_total', numberIn(fields, 'failed_calls'), { cmd });
   }
-  for (const { name: cmd, calls, microseconds } of commands.slice(0, MOST.summaries)) {
+  for (const { name: cmd, calls, microseconds } of commands.slice(0, SERIES_LIMITS.summaries)) {
     const line = info.get(`latency_percentiles_usec_${cmd}`);
     if (!line) continue;
     // The exporter's quantiles are percentages.
     const points = [...fieldsOfValue(line)]
-      .slice(0, MOST.percentiles)
+      .slice(0, SERIES_LIMITS.percentiles)
       .map(([name, value]) => [String(Number(name.slice(1))), Number(value)] as const);
     const summary = { type: 'summary', points, sum: microseconds, count: calls } as const;
     scrape.addDistribution('redis_latency_percentiles_usec', EXPORTER_HELP, summary, { addr, cmd });
@@ -59,5 +59,5 @@ export function scrapeCommandInfo(scrape: Scrape, addr: string, info: Fields): v
     .filter(([err]) => /^[A-Z_]+$/.test(err))
     .map(([err, fields]) => ({ err, count: numberIn(fields, 'count') ?? 0 }))
     .sort((a, b) => b.count - a.count);
-  for (const { err, count } of errors.slice(0, MOST.errors)) add('errors_total', count, { err });
+  for (const { err, count } of errors.slice(0, SERIES_LIMITS.errors)) add('errors_total', count, { err });
 }

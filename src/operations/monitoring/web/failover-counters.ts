@@ -9,7 +9,7 @@ const BUCKETS_SECONDS = [0.01, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 15, 30, 60];
  * undo an observation.
  */
 const SETTLING_MS = 1000;
-const MOST_FORGOTTEN_STEPS = 10_000;
+const MAX_FORGOTTEN_STEPS = 10_000;
 
 interface Counted {
   readonly atMs: number;
@@ -44,7 +44,7 @@ export class FailoverCounters {
   }
 
   /** @param nowMs on the monotonic clock */
-  take(failovers: readonly Failover[], nowMs: number): void {
+  update(failovers: readonly Failover[], nowMs: number): void {
     const present = new Map<string, Counted | null>();
     for (const { steps, phases } of failovers) {
       for (const step of steps.filter(({ event }) => REFUSALS.includes(event))) {
@@ -57,7 +57,7 @@ export class FailoverCounters {
       if (nowMs - counted.atMs < SETTLING_MS) counted.phases = phases;
       for (const key of switches) present.set(key, counted);
     }
-    if (this.seen.size > present.size + MOST_FORGOTTEN_STEPS) this.seen = present;
+    if (this.seen.size > present.size + MAX_FORGOTTEN_STEPS) this.seen = present;
     else for (const [key, counted] of present) this.seen.set(key, counted);
     this.settle(nowMs);
   }

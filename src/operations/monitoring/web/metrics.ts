@@ -2,12 +2,12 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import { fieldsOfValue } from '../../../client/info.js';
 import type { HttpResponse } from '../../../base/platform/http.js';
-import { certificateEnds } from '../model/certificates.js';
+import { certificateExpiries } from '../model/certificates.js';
 import { flagsOf } from '../model/sentinel-views.js';
-import { FINDING_CODES, type ServedMemberStatus, type Status } from '../model/status.js';
-import { listedReplicas, numberIn, partsOf } from '../../../client/reply-text.js';
-import type { Answer, Readings } from '../reading/reading.js';
-import { respond } from './site.js';
+import { FINDING_CODES, type ManagedMemberStatus, type Status } from '../model/status.js';
+import { listedReplicas, numberIn, splitAddress } from '../../../client/reply-text.js';
+import type { InstanceResponse, Readings } from '../reading/reading.js';
+import { respond } from './http-server.js';
 import { CONSISTENCY_OUTCOMES } from '../model/consistency.js';
 
 /** Fields of INFO whose metric is `redis_` and their own name. */
@@ -78,7 +78,7 @@ const LINK_METRICS: ReadonlySet<string> = new Set([
   'slave_repl_offset',
 ]);
 
-const FAULTS: readonly ServedMemberStatus['state'][] = ['down', 'hanging', 'disk fails', 'load fails'];
+const FAULTS: readonly ManagedMemberStatus['state'][] = ['down', 'hanging', 'disk fails', 'load fails'];
 
 export const EXPORTER_HELP = 'As in redis_exporter.';
 
@@ -189,14 +189,14 @@ export function scrapeTopology(
       { code },
     );
   }
-  const answering = new Set(
+  const responding = new Set(
     status.members.flatMap(({ address, problem, observedMs }) =>
       problem === null && observedMs !== null ? address : [],
     ),
   );
   for (const { name: addr, state, addresses } of status.served ?? []) {
-    const answers = addresses.every((address) => answering.has(address));
-    const works = state === 'overloaded' || (answers && !FAULTS.includes(state));
+    const responds = addresses.every((address) => responding.has(address));
+    const works = state === 'overloaded' || (responds && !FAULTS.includes(state));
     scrape.add(
       'vedette_member_up',
       'All components of the member respond, and its files are usable.',
@@ -215,8 +215,8 @@ export function scrapeTopology(
     scrape.add('vedette_overloaded', 'The server is overloaded, mostly by this command.', 1, labels);
   }
   for (const { address: addr, lagBytes, observedMs } of status.members) {
-    const answer = readings.byAddress.get(addr)?.answer ?? null;
-    scrape.add('redis_up', 'The member answers.', answering.has(addr), { addr });
+    const response = readings.byAddress.get(addr)?.response ?? null;
+    scrape.add('redis_up', 'The member answers.', responding.has(addr), { addr });
     const ageSeconds = observedMs === null ? null : Math.max(0, readings.timeMs - observedMs) / 1000;
     scrape.add('vedette_observation_age_seconds', 'The time since the instance was last asked.', ageSeconds, {
       addr,
@@ -224,12 +224,17 @@ export function scrapeTopology(
     scrape.add('vedette_replica_lag_bytes', 'The replication lag in bytes.', lagBytes, {
       addr,
     });
-    if (answer !== null && isExported(addr)) scrapeMember(scrape, addr, answer, readings.timeMs);
+    if (response !== null && isExported(addr)) scrapeMember(scrape, addr, response, readings.timeMs);
   }
   return scrape;
 }
 
-function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, nowMs: number): void {
+function scrapeMember(
+  scrape: Scrape,
+  addr: string,
+  { info, masters }: InstanceResponse,
+  nowMs: number,
+): void {
   const add = scrape.ofServer(addr);
   add('instance_info', 1, {
     role: info.get('role') ?? '',
@@ -252,7 +257,7 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
     add('db_keys_expiring', numberIn(fieldsOfValue(value), 'expires'), { db });
   }
   for (const [address, line] of listedReplicas(info)) {
-    const { host, port } = partsOf(address);
+    const { host, port } = splitAddress(address);
     const labels = { slave_ip: host, slave_port: String(port), slave_state: line.get('state') ?? '' };
     add('connected_slave_offset_bytes', numberIn(line, 'offset'), labels);
     add('connected_slave_lag_seconds', numberIn(line, 'lag'), labels);
@@ -265,7 +270,7 @@ function scrapeMember(scrape: Scrape, addr: string, { info, masters }: Answer, n
     add('sentinel_master_slaves', replicas.length, labels);
     add('sentinel_master_sentinels', sentinels.length + 1, labels);
   }
-  for (const { use, leftMs } of certificateEnds(info, nowMs)) {
+  for (const { use, leftMs } of certificateExpiries(info, nowMs)) {
     scrape.add(
       'vedette_certificate_expires_in_seconds',
       'The time until a certificate expires.',

@@ -4,13 +4,13 @@ import type { Platform } from '../../../base/platform/platform.js';
 import type { Monitor } from '../live/monitor.js';
 import { LoadReader } from '../load/load-reader.js';
 import { nameOfServer, type Status } from '../model/status.js';
-import { pageFilePath } from '../page-files.js';
+import { pageFilePath } from '../dashboard-files.js';
 import { scrapeCommands } from './command-metrics.js';
 import { FailoverCounters } from './failover-counters.js';
 import { healthOf } from './health.js';
 import type { LabState } from './messages.js';
 import { scrapeTopology } from './metrics.js';
-import { respond, type Route } from './site.js';
+import { respond, type Route } from './http-server.js';
 
 /** The fault buttons of the dashboard. Only `vedette up` has them. */
 export interface Lab extends EventEmitter<{ change: [] }> {
@@ -36,7 +36,7 @@ export function routesOf(
   counters = new FailoverCounters(),
 ): Route {
   const load = new LoadReader({ clock, timers }, monitor, showsKeys);
-  const count = (): void => counters.take(monitor.failovers, clock.monotonicMs());
+  const count = (): void => counters.update(monitor.failovers, clock.monotonicMs());
   count();
   monitor.on('failovers', count);
   return async ({ pathname: path, searchParams: query }, method) => {

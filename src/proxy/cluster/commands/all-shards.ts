@@ -4,11 +4,11 @@ import { isEventChannel } from '../../../base/resp/event-channels.js';
 import { Effect, effectOf } from '../../commands/kinds.js';
 import { elementsOf, errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
 import type { Lane } from '../lanes/lane.js';
-import { ANY_SHARD } from '../order/part.js';
-import { AllKeys } from './all-keys.js';
+import { ANY_SHARD } from '../order/command-part.js';
+import { AllKeysCommand } from './all-keys.js';
 import { joinInfo } from './info.js';
-import type { Answer, Job } from './job.js';
-import { askOtherNodes } from './other-nodes.js';
+import type { ShardResponse, Job } from './job.js';
+import { sendToOtherNodes } from './other-nodes.js';
 import {
   aggregate,
   byElement,
@@ -33,7 +33,7 @@ import {
 const DEFAULT_ENTRY_COUNT = 10;
 /** Only arguments that look like INFO section names may be sent on the proxy's control connections. */
 const SECTION = /^\w{1,32}$/;
-const MOST_SECTIONS = 32;
+const MAX_SECTIONS = 32;
 
 type Join = (replies: Buffer[], job: Job) => Buffer;
 export type Handler = (job: Job) => void;
@@ -48,52 +48,52 @@ function atEveryMaster(join: Join, needlessError?: string): Handler {
   return (job) =>
     job.withFreshMap(() => {
       const { args, kind, routing } = job;
-      const questions = routing.map.masters.map((to) => ({
+      const requests = routing.map.masters.map((to) => ({
         to,
         args,
         kind,
         isMovable: to.slotCount + to.importing.length === 0,
       }));
-      job.ask(questions, (answers) => {
-        const needed = answers.filter(
+      job.request(requests, (responses) => {
+        const needed = responses.filter(
           ({ reply }) => !isErrorReply(reply) || errorTextOf(reply) !== needlessError,
         );
-        job.end(joined(job, needed.length > 0 ? needed : answers, join));
+        job.end(joined(job, needed.length > 0 ? needed : responses, join));
       });
     });
 }
 
 function forAllKeys(join: Join): Handler {
-  return (job) => new AllKeys(job, (answers) => job.end(joined(job, answers, join))).start();
+  return (job) => new AllKeysCommand(job, (responses) => job.end(joined(job, responses, join))).start();
 }
 
 /** Sums the key counts, using only the last response of each shard. */
 function countKeys(job: Job): void {
-  new AllKeys(job, (answers) => {
-    const last = new Map(answers.map((answer) => [answer.question.to, answer]));
+  new AllKeysCommand(job, (responses) => {
+    const last = new Map(responses.map((response) => [response.request.to, response]));
     job.end(joined(job, [...last.values()], sum));
   }).start();
 }
 
 /** A handler that skips failed shards. It serves queries about the servers, and scripts, which a new master gets anyway. */
-export function atAvailableMasters(join: (answers: Answer[], job: Job) => Buffer): Handler {
+export function atAvailableMasters(join: (responses: ShardResponse[], job: Job) => Buffer): Handler {
   const handler: Handler = (job) =>
     job.withShard(() =>
-      job.askEach(job.routing.map.masters, true, (answers) =>
-        answers.length === 0 ? handler(job) : job.end(join(answers, job)),
+      job.requestEach(job.routing.map.masters, true, (responses) =>
+        responses.length === 0 ? handler(job) : job.end(join(responses, job)),
       ),
     );
   return handler;
 }
 
 function atAvailable(join: Join): Handler {
-  return atAvailableMasters((answers, job) => joined(job, answers, join));
+  return atAvailableMasters((responses, job) => joined(job, responses, join));
 }
 
 /** A master that runs a slow script is left out. */
-const infoByLanes = atAvailableMasters((answers) => {
-  const replies = answers.map(({ reply }) => reply).filter((reply) => !isErrorReply(reply));
-  return replies.length === 0 ? answers[0].reply : withText(replies[0], joinInfo(replies.map(textIn)));
+const infoByLanes = atAvailableMasters((responses) => {
+  const replies = responses.map(({ reply }) => reply).filter((reply) => !isErrorReply(reply));
+  return replies.length === 0 ? responses[0].reply : withText(replies[0], joinInfo(replies.map(textIn)));
 });
 
 /**
@@ -102,10 +102,10 @@ const infoByLanes = atAvailableMasters((answers) => {
  */
 function info(job: Job): void {
   const { args, routing } = job;
-  if (args.length > MOST_SECTIONS || !args.every((word) => SECTION.test(word))) return infoByLanes(job);
-  job.askOne(ANY_SHARD, true, ({ reply, lane }) => {
+  if (args.length > MAX_SECTIONS || !args.every((arg) => SECTION.test(arg))) return infoByLanes(job);
+  job.requestOne(ANY_SHARD, true, ({ reply, lane }) => {
     if (isErrorReply(reply)) return job.end(reply);
-    const shards = routing.map.masters.filter(({ answers, isNew }) => answers || isNew);
+    const shards = routing.map.masters.filter(({ isResponsive, isNew }) => isResponsive || isNew);
     const texts = shards.map((shard) => (shard === lane?.shard ? textIn(reply) : null));
     const end = (): void => {
       const known = texts.filter((text) => text !== null);
@@ -115,9 +115,9 @@ function info(job: Job): void {
     };
     const others = shards.filter((shard) => shard !== lane?.shard);
     let missing = others.length;
-    if (missing === 0 || others.some(({ answers }) => !answers)) return end();
+    if (missing === 0 || others.some(({ isResponsive }) => !isResponsive)) return end();
     for (const shard of others) {
-      shard.info.ask(args, (text) => {
+      shard.info.request(args, (text) => {
         texts[shards.indexOf(shard)] = text;
         if (--missing === 0) job.later(end)();
       });
@@ -128,30 +128,32 @@ function info(job: Job): void {
 /** Runs a command on every node. That is needed for settings and users, which are not replicated. */
 function atEveryNode(job: Job): void {
   // If the nodes propagate the command, send it to only one. A second would find the change already made, and reply 0 or an error.
-  if (job.routing.context.settings.isSpreadByNodes?.(job.args) === true)
-    return job.askOne(ANY_SHARD, false, ({ reply }) => job.end(reply));
+  if (job.routing.context.settings.isPropagatedByNodes?.(job.args) === true)
+    return job.requestOne(ANY_SHARD, false, ({ reply }) => job.end(reply));
   job.withFreshMap(() =>
-    job.askEach(job.routing.map.masters, true, (answers) => {
-      if (answers.length === 0) return job.withShard(() => atEveryNode(job));
-      if (answers.every(({ reply }) => isErrorReply(reply))) return job.end(joined(job, answers, first));
-      askOtherNodes(job, answers, (others) => {
-        const failures = [...failuresIn(answers), ...others];
-        job.end(failures.length === 0 ? answers[0].reply : partlyExecuted(failures));
+    job.requestEach(job.routing.map.masters, true, (responses) => {
+      if (responses.length === 0) return job.withShard(() => atEveryNode(job));
+      if (responses.every(({ reply }) => isErrorReply(reply))) return job.end(joined(job, responses, first));
+      sendToOtherNodes(job, responses, (others) => {
+        const failures = [...failuresIn(responses), ...others];
+        job.end(failures.length === 0 ? responses[0].reply : partlyExecuted(failures));
       });
     }),
   );
 }
 
-function joined(job: Job, answers: readonly Answer[], join: Join): Buffer {
-  const replies = answers.map(({ reply }) => reply);
+function joined(job: Job, responses: readonly ShardResponse[], join: Join): Buffer {
+  const replies = responses.map(({ reply }) => reply);
   const errors = replies.filter(isErrorReply);
   if (errors.length === 0) return join(replies, job);
   const hasNoEffect = errors.length === replies.length && !errors.some(isUnconfirmed);
-  return effectOf(job.kind) === Effect.None || hasNoEffect ? errors[0] : partlyExecuted(failuresIn(answers));
+  return effectOf(job.kind) === Effect.None || hasNoEffect
+    ? errors[0]
+    : partlyExecuted(failuresIn(responses));
 }
 
-function failuresIn(answers: readonly Answer[]): [string, string][] {
-  return answers.flatMap(({ reply, question: { to } }) =>
+function failuresIn(responses: readonly ShardResponse[]): [string, string][] {
+  return responses.flatMap(({ reply, request: { to } }) =>
     isErrorReply(reply) && typeof to !== 'number' ? [[to.server.name, errorTextOf(reply)]] : [],
   );
 }
@@ -199,9 +201,9 @@ function newestDenials(replies: Buffer[], { args }: Job): Buffer {
 
 /** Merges subscriber counts. A subscriber of keyspace events subscribes at every master, and in a durable cluster every subscriber does. */
 function subscriberCounts(replies: Buffer[], { args, routing }: Job): Buffer {
-  const { keepsMessages } = routing.map;
+  const { hasMessageBacklog } = routing.map;
   return byElement(replies, (a, b, at) =>
-    keepsMessages || isEventChannel(args[2 + (at >> 1)]) ? Math.max(a, b) : a + b,
+    hasMessageBacklog || isEventChannel(args[2 + (at >> 1)]) ? Math.max(a, b) : a + b,
   );
 }
 
@@ -212,12 +214,12 @@ function subscriberCounts(replies: Buffer[], { args, routing }: Job): Buffer {
 function kill(job: Job): void {
   job.withShard(() => {
     const { args, kind, routing } = job;
-    const questions = routing.map.masters.map((to) => {
+    const requests = routing.map.masters.map((to) => {
       return { to, args, kind, isMovable: !to.isDurable || to.server.report === null };
     });
-    job.ask(questions, (answers) => {
-      if (answers.length === 0) return kill(job);
-      const replies = answers.map(({ reply }) => reply);
+    job.request(requests, (responses) => {
+      if (responses.length === 0) return kill(job);
+      const replies = responses.map(({ reply }) => reply);
       const isIdle = (reply: Buffer): boolean => errorTextOf(reply).startsWith('NOTBUSY');
       job.end(
         replies.find((reply) => !isErrorReply(reply)) ??
@@ -232,19 +234,19 @@ function kill(job: Job): void {
  * Human-readable texts are listed separately, each under the address of its master. A master that has nothing to show replies with an
  * error.
  */
-const texts = atAvailableMasters((answers) => {
-  const given = answers.filter(({ reply }) => !isErrorReply(reply));
-  const failure = answers.find(
+const texts = atAvailableMasters((responses) => {
+  const given = responses.filter(({ reply }) => !isErrorReply(reply));
+  const failure = responses.find(
     ({ reply }) => isErrorReply(reply) && !errorTextOf(reply).startsWith('ERR No samples'),
   );
-  if (failure !== undefined || given.length === 0) return (failure ?? answers[0]).reply;
+  if (failure !== undefined || given.length === 0) return (failure ?? responses[0]).reply;
   const parts = given.map(({ reply, lane }) => `# ${lane?.shard.server.name}\n${textIn(reply).trimEnd()}\n`);
   return withText(given[0].reply, parts.join('\n'));
 });
 
 /** Returns any master's successful reply, or else the error of one that failed. */
 const anySuccess = atAvailableMasters(
-  (answers) => (answers.find(({ reply }) => !isErrorReply(reply)) ?? answers[0]).reply,
+  (responses) => (responses.find(({ reply }) => !isErrorReply(reply)) ?? responses[0]).reply,
 );
 
 /** The counts in a reply to WAIT or WAITAOF. */
@@ -271,9 +273,9 @@ function wait(job: Job): void {
   const written = lanes.all.filter(({ lossCountAtWrite }) => lossCountAtWrite !== null);
   const isLost =
     lanes.hasLostWrites || written.some((lane) => lane.lossCountAtWrite !== lane.shard.lossCount);
-  const end = (answers: readonly Answer[]): void => {
+  const end = (responses: readonly ShardResponse[]): void => {
     const join = (): Buffer => {
-      const known = new Map(answers.map(({ lane, reply }) => [lane, countsIn(reply, isAof)]));
+      const known = new Map(responses.map(({ lane, reply }) => [lane, countsIn(reply, isAof)]));
       const counts: (readonly number[])[] = [...known.values()];
       for (const lane of written) {
         const own = known.get(lane) ?? lane.confirmedCounts;
@@ -282,14 +284,15 @@ function wait(job: Job): void {
         lane.lossCountAtWrite = lane.shard.lossCount;
       }
       lanes.hasLostWrites = false;
-      const least = (at: number): number => (isLost ? 0 : minOf(counts.map((each) => each[at])));
-      return isAof ? aggregate([0, 1].map((at) => integer(least(at)))) : integer(least(0));
+      const min = (at: number): number => (isLost ? 0 : minOf(counts.map((each) => each[at])));
+      return isAof ? aggregate([0, 1].map((at) => integer(min(at)))) : integer(min(0));
     };
-    job.end(joined(job, answers, join));
+    job.end(joined(job, responses, join));
   };
-  job.ask(
+  job.request(
     written.map((lane) => ({ to: lane.shard, args, kind, isMovable: isConfirmed(lane, args) })),
-    (answers) => (answers.length > 0 ? end(answers) : job.askOne(ANY_SHARD, true, (answer) => end([answer]))),
+    (responses) =>
+      responses.length > 0 ? end(responses) : job.requestOne(ANY_SHARD, true, (response) => end([response])),
   );
 }
 

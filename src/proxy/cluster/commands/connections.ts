@@ -2,9 +2,9 @@
 import { maxOf } from '../../../base/platform/arrays.js';
 import { isWord } from '../../../base/resp/ascii.js';
 import { elementsOf, isErrorReply } from '../../framing/reply-scanner.js';
-import { ANY_SHARD } from '../order/part.js';
+import { ANY_SHARD } from '../order/command-part.js';
 import { atAvailableMasters, type Handler } from './all-shards.js';
-import type { Answer, Job } from './job.js';
+import type { ShardResponse, Job } from './job.js';
 import { aggregate, integer, integerIn, sum, textIn, withText } from './replies.js';
 
 /** An id that no connection has, sent so that the server still validates the command. */
@@ -13,7 +13,7 @@ const ID = /^[1-9][0-9]{0,15}$/;
 
 function atAnyShard(change: (reply: Buffer, job: Job) => Buffer): Handler {
   return (job) =>
-    job.askOne(ANY_SHARD, true, ({ reply }) => job.end(isErrorReply(reply) ? reply : change(reply, job)));
+    job.requestOne(ANY_SHARD, true, ({ reply }) => job.end(isErrorReply(reply) ? reply : change(reply, job)));
 }
 
 /**
@@ -22,33 +22,33 @@ function atAnyShard(change: (reply: Buffer, job: Job) => Buffer): Handler {
  */
 function withIds(
   isId: (args: readonly string[], at: number) => boolean,
-  join: (answers: Answer[], job: Job) => Buffer,
+  join: (responses: ShardResponse[], job: Job) => Buffer,
 ): Handler {
-  const joinSuccesses = (answers: Answer[], job: Job): Buffer => {
-    const successes = answers.filter(({ reply }) => !isErrorReply(reply));
-    return successes.length === 0 ? answers[0].reply : join(successes, job);
+  const joinSuccesses = (responses: ShardResponse[], job: Job): Buffer => {
+    const successes = responses.filter(({ reply }) => !isErrorReply(reply));
+    return successes.length === 0 ? responses[0].reply : join(successes, job);
   };
   const handler: Handler = (job) => {
     const { args, kind, routing } = job;
     const { ids, map } = routing;
-    const places = new Map(
-      args.flatMap((word, at) =>
-        isId(args, at) && ID.test(word) ? [[at, ids.resolve(Number(word), map)]] : [],
+    const idPositions = new Map(
+      args.flatMap((arg, at) =>
+        isId(args, at) && ID.test(arg) ? [[at, ids.resolve(Number(arg), map)]] : [],
       ),
     );
-    if (places.size === 0) return atAvailableMasters(joinSuccesses)(job);
+    if (idPositions.size === 0) return atAvailableMasters(joinSuccesses)(job);
     job.withShard(() => {
-      const questions = map.masters.map((to) => {
-        const own = args.map((word, at) => {
-          const connections = places.get(at);
+      const requests = map.masters.map((to) => {
+        const own = args.map((arg, at) => {
+          const connections = idPositions.get(at);
           return connections === undefined
-            ? word
+            ? arg
             : String(connections.find(({ shard }) => shard === to)?.serverId ?? NO_ID);
         });
         return { to, args: own, kind, isMovable: true };
       });
-      job.ask(questions, (answers) =>
-        answers.length === 0 ? handler(job) : job.end(joinSuccesses(answers, job)),
+      job.request(requests, (responses) =>
+        responses.length === 0 ? handler(job) : job.end(joinSuccesses(responses, job)),
       );
     });
   };
@@ -66,12 +66,12 @@ function followsId(args: readonly string[], at: number): boolean {
  * Merges the CLIENT LIST replies. A client of this proxy appears once: with its line from the shard where it is blocked, or else from the
  * one that it used last.
  */
-function joinLists(answers: Answer[], { routing }: Job): Buffer {
+function joinLists(responses: ShardResponse[], { routing }: Job): Buffer {
   // The idle time is in whole seconds, so it is often the same at several shards.
   const idleOf = (line = ''): number =>
     / flags=\w*b/.test(line) ? -1 : Number(/ idle=(\d+)/.exec(line)?.[1] ?? Infinity);
   const lines = new Map<number, string>();
-  for (const { reply, lane } of answers) {
+  for (const { reply, lane } of responses) {
     if (lane === null) continue;
     const visibleId = routing.ids.at(lane.shard);
     for (const [, serverId, rest] of textIn(reply).matchAll(/^id=(\d+)(.*\n)/gm)) {
@@ -79,18 +79,18 @@ function joinLists(answers: Answer[], { routing }: Job): Buffer {
       if (idleOf(rest) <= idleOf(lines.get(id))) lines.set(id, `id=${id}${rest}`);
     }
   }
-  return withText(answers[0].reply, [...lines.values()].join(''));
+  return withText(responses[0].reply, [...lines.values()].join(''));
 }
 
-function joinKills(answers: Answer[], { args }: Job): Buffer {
-  const replies = answers.map(({ reply }) => reply);
+function joinKills(responses: ShardResponse[], { args }: Job): Buffer {
+  const replies = responses.map(({ reply }) => reply);
   if (args.length === 3) return replies[0];
   const namesOne = args.filter((_, at) => followsId(args, at) && ID.test(args[at])).length === 1;
-  return namesOne ? largest(answers) : sum(replies);
+  return namesOne ? max(responses) : sum(replies);
 }
 
-function largest(answers: Answer[]): Buffer {
-  return integer(maxOf(answers.map(({ reply }) => integerIn(reply))));
+function max(responses: ShardResponse[]): Buffer {
+  return integer(maxOf(responses.map(({ reply }) => integerIn(reply))));
 }
 
 export const CONNECTIONS: ReadonlyMap<string, Handler> = new Map([
@@ -101,6 +101,6 @@ export const CONNECTIONS: ReadonlyMap<string, Handler> = new Map([
   ],
   ['client|list', withIds(followsId, joinLists)],
   ['client|kill', withIds(followsId, joinKills)],
-  ['client|unblock', withIds((_, at) => at === 2, largest)],
+  ['client|unblock', withIds((_, at) => at === 2, max)],
   ['role', atAnyShard((reply) => aggregate([elementsOf(reply)[0], integer(0), aggregate([])]))],
 ]);

@@ -39,7 +39,7 @@ function valueOf(name: string, fields: ReadonlyMap<string, readonly string[]>): 
   const values = fields.get(name) ?? [];
   const plainName = name.replace(/_human$/, '');
   if (plainName !== name && SUMMED.test(plainName)) return forHumans(total(fields.get(plainName) ?? []));
-  if (SUMMED.test(name)) return inFormOf(values[0], total(values));
+  if (SUMMED.test(name)) return formatLike(values[0], total(values));
   if (IN_PROGRESS.test(name)) return values.find((value) => value !== '0') ?? '0';
   return COUNTS.test(name) ? joinCounts(values) : (STANDALONE.get(name) ?? values[0]);
 }
@@ -51,10 +51,10 @@ function joinCounts(values: readonly string[]): string {
   const column = (name: string): string[] => lines.map((line) => line.get(name) ?? '0');
   const joined = [...lines[0]].map(([name, value]) => {
     const weight = AVERAGES.get(name);
-    if (weight === undefined) return `${name}=${inFormOf(value, total(column(name)))}`;
+    if (weight === undefined) return `${name}=${formatLike(value, total(column(name)))}`;
     const weights = column(weight);
     const weighted = column(name).reduce((all, each, at) => all + Number(each) * Number(weights[at]), 0);
-    return `${name}=${inFormOf(value, weighted / Math.max(1, total(weights)))}`;
+    return `${name}=${formatLike(value, weighted / Math.max(1, total(weights)))}`;
   });
   return joined.join();
 }
@@ -64,7 +64,7 @@ function total(values: readonly string[]): number {
 }
 
 /** Formats a value with as many decimals as the sample has. */
-function inFormOf(sample: string, value: number): string {
+function formatLike(sample: string, value: number): string {
   return Number.isFinite(value) ? value.toFixed(sample.split('.').at(1)?.length ?? 0) : sample;
 }
 

@@ -6,12 +6,12 @@ import type { Lanes } from '../lanes/lanes.js';
 import type { ShardMap } from '../map/shard-map.js';
 import type { Shard } from '../map/shard.js';
 import type { Dispatcher } from '../order/dispatcher.js';
-import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, Part } from '../order/part.js';
+import { ANY_SHARD, commandOf, ConcurrencyClass, MESSAGE_SHARD, Part } from '../order/command-part.js';
 import type { ReplyOrder } from '../order/reply-order.js';
 import type { VisibleIds } from '../visible-ids.js';
 
 /** The components of a client that its commands work on. */
-export interface Routing {
+export interface RoutingContext {
   readonly context: ProxyContext;
   /** The client's address. */
   readonly name: string;
@@ -32,7 +32,7 @@ export interface Routing {
   onMismatch(detail: string): void;
 }
 
-export interface Question {
+export interface ShardRequest {
   /** A fixed shard, or a value for `Part.slot`. */
   readonly to: Shard | number;
   readonly args: readonly string[];
@@ -41,12 +41,12 @@ export interface Question {
   readonly isMovable: boolean;
 }
 
-export interface Answer {
-  readonly question: Question;
+export interface ShardResponse {
+  readonly request: ShardRequest;
   readonly reply: Buffer;
   /** The lane that replied; null if the proxy has generated the reply. */
   readonly lane: Lane | null;
-  readonly wasAsked: boolean;
+  readonly usedAsking: boolean;
 }
 
 /** The command number of a job that no client command waits for. */
@@ -54,7 +54,7 @@ export const NO_COMMAND = -1;
 
 export class Job {
   constructor(
-    readonly routing: Routing,
+    readonly routing: RoutingContext,
     readonly number: number,
     readonly args: readonly string[],
     readonly kind: Kind,
@@ -65,18 +65,22 @@ export class Job {
    * Sends requests to shards.
    * @param then receives the responses in request order, without those of movable requests whose shard has failed
    */
-  ask(questions: readonly Question[], then: (answers: Answer[]) => void, company = Company.Job): void {
-    const answers = new Array<Answer | null>(questions.length).fill(null);
-    let missing = questions.length;
+  request(
+    requests: readonly ShardRequest[],
+    then: (responses: ShardResponse[]) => void,
+    concurrencyClass = ConcurrencyClass.Job,
+  ): void {
+    const responses = new Array<ShardResponse | null>(requests.length).fill(null);
+    let missing = requests.length;
     if (missing === 0) return then([]);
-    for (const [index, question] of questions.entries()) {
-      const { to, args, kind, isMovable } = question;
-      const part: Part = new Part(this.number, typeof to === 'number' ? to : ANY_SHARD, company, {
+    for (const [index, request] of requests.entries()) {
+      const { to, args, kind, isMovable } = request;
+      const part: Part = new Part(this.number, typeof to === 'number' ? to : ANY_SHARD, concurrencyClass, {
         commands: [commandOf(args, kind)],
         onReplies: (replies, lane) => {
           if (replies.length > 0)
-            answers[index] = { question, reply: replies[0], lane, wasAsked: part.wasAsked };
-          if (--missing === 0) then(answers.filter((answer) => answer !== null));
+            responses[index] = { request, reply: replies[0], lane, usedAsking: part.usedAsking };
+          if (--missing === 0) then(responses.filter((response) => response !== null));
         },
       });
       part.shard = typeof to === 'number' ? null : to;
@@ -86,18 +90,23 @@ export class Job {
   }
 
   /** Sends the job's command once, to a slot or to any shard. */
-  askOne(to: number, isMovable: boolean, then: (answer: Answer) => void, args = this.args): void {
-    this.ask([{ to, args, kind: this.kind, isMovable }], ([answer]) => then(answer));
+  requestOne(
+    to: number,
+    isMovable: boolean,
+    then: (response: ShardResponse) => void,
+    args = this.args,
+  ): void {
+    this.request([{ to, args, kind: this.kind, isMovable }], ([response]) => then(response));
   }
 
   /** Sends the job's own command to several shards. */
-  askEach(
+  requestEach(
     shards: readonly Shard[],
     isMovable: boolean,
-    then: (answers: Answer[]) => void,
+    then: (responses: ShardResponse[]) => void,
     args = this.args,
   ): void {
-    this.ask(
+    this.request(
       shards.map((to) => ({ to, args, kind: this.kind, isMovable })),
       then,
     );
@@ -119,7 +128,7 @@ export class Job {
   /** Calls back when a shard is available, or ends the job with an error. */
   withShard(then: () => void): void {
     if (this.routing.map.messageShard !== null) return then();
-    this.ask(
+    this.request(
       [{ to: MESSAGE_SHARD, args: ['PING'], kind: Kind.Read, isMovable: true }],
       ([{ reply, lane }]) => (lane === null ? this.end(reply) : then()),
     );

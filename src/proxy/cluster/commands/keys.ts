@@ -6,8 +6,8 @@ import { isWord, toLowerAscii } from '../../../base/resp/ascii.js';
 import { keySlot, slotOfRange } from '../../../base/resp/key-slot.js';
 import { FIRST_KEY_INDEXES } from '../../commands/declared-commands.js';
 import { Kind } from '../../commands/kinds.js';
-import { indexOfName, NAME_INDEX_COUNT } from '../../commands/names.js';
-import { textOfWord, type Word } from '../../framing/command-scanner.js';
+import { indexOfName, NAME_INDEX_COUNT } from '../../commands/command-table.js';
+import { textOfArgument, type Argument } from '../../framing/command-scanner.js';
 
 export const NO_SLOT = -1;
 
@@ -40,7 +40,7 @@ function expectedKeyIndex(name: string, args: readonly string[]): number {
   if (name === 'memory') return isWord(args[1] ?? '', 'usage') ? 2 : -1;
   if (name === 'xread' || name === 'xreadgroup') {
     const from = name === 'xread' ? 1 : 4;
-    const index = args.findIndex((word, at) => at >= from && isWord(word, 'streams'));
+    const index = args.findIndex((arg, at) => at >= from && isWord(arg, 'streams'));
     return index < 0 ? -1 : index + 1;
   }
   return FIRST_KEY_INDEXES.get(name) ?? -1;
@@ -52,18 +52,18 @@ export function slotOf(name: string, args: readonly string[]): number {
 }
 
 /** How many arguments decide the route of a command. A message and a script's values may be long, and need not become strings. */
-export function routedWordCount(kind: Kind): number {
+export function routedArgumentCount(kind: Kind): number {
   if (kind === Kind.Publish) return 2;
   return kind === Kind.ScriptCall || kind === Kind.Eval || kind === Kind.ReadOnlyEval ? 4 : Infinity;
 }
 
 /** The arguments as strings. Large values of a script, or of a write with a key, are left empty, because no route depends on them. */
-export function routedArguments(name: string, words: readonly Word[], kind: Kind): readonly string[] {
-  if (words.every((word) => typeof word === 'string')) return words;
-  const args = words.map((word) => (typeof word === 'string' ? word : ''));
+export function routedArguments(name: string, rawArgs: readonly Argument[], kind: Kind): readonly string[] {
+  if (rawArgs.every((arg) => typeof arg === 'string')) return rawArgs;
+  const args = rawArgs.map((arg) => (typeof arg === 'string' ? arg : ''));
   const keyIndex = firstKeyIndex(name, args);
-  if (!isScript(name) && (kind !== Kind.Write || keyIndex < 0)) return words.map(textOfWord);
-  if (keyIndex >= 0) args[keyIndex] = textOfWord(words[keyIndex]);
+  if (!isScript(name) && (kind !== Kind.Write || keyIndex < 0)) return rawArgs.map(textOfArgument);
+  if (keyIndex >= 0) args[keyIndex] = textOfArgument(rawArgs[keyIndex]);
   return args;
 }
 
@@ -74,15 +74,15 @@ export function isScript(name: string): boolean {
 const ASTERISK = 42;
 const CR = 13;
 const ZERO = 48;
-const NEEDS_LOOK = -1;
+const NEEDS_INSPECTION = -1;
 const ANY_COUNT = 2 ** 31 - 1;
 /** By command index: the maximum argument count up to which the command is routed by its second argument. 0 before the first use. */
-const mostPlainWords = new Int32Array(NAME_INDEX_COUNT);
+const maxPlainArgs = new Int32Array(NAME_INDEX_COUNT);
 
-function mostPlainWordsOf(name: string): number {
+function maxPlainArgsOf(name: string): number {
   const step = SPLIT_STEPS.get(name);
   if (step !== undefined) return 1 + step;
-  return FIRST_KEY_INDEXES.get(name) === 1 ? ANY_COUNT : NEEDS_LOOK;
+  return FIRST_KEY_INDEXES.get(name) === 1 ? ANY_COUNT : NEEDS_INSPECTION;
 }
 
 /**
@@ -99,9 +99,9 @@ export function slotOfPlainCommand(bytes: Buffer, start: number): number {
   for (at += 3; bytes[at] !== CR;) length = length * 10 + bytes[at++] - ZERO;
   at += 2;
   const index = indexOfName(bytes, at, length);
-  if (mostPlainWords[index] === 0)
-    mostPlainWords[index] = mostPlainWordsOf(toLowerAscii(bytes.latin1Slice(at, at + length)));
-  if (count > mostPlainWords[index]) return NO_SLOT;
+  if (maxPlainArgs[index] === 0)
+    maxPlainArgs[index] = maxPlainArgsOf(toLowerAscii(bytes.latin1Slice(at, at + length)));
+  if (count > maxPlainArgs[index]) return NO_SLOT;
   at += length + 3;
   for (length = 0; bytes[at] !== CR;) length = length * 10 + bytes[at++] - ZERO;
   return slotOfRange(bytes, at + 2, at + 2 + length);

@@ -3,18 +3,18 @@ import { formatAddress, sameAddress, type HostAndPort } from '../../../client/ad
 import { ClientConnection } from '../../../client/connection.js';
 import { reasonOf } from '../../../client/errors.js';
 import { ReplyError } from '../../../client/reply.js';
-import type { Answer, Job } from './job.js';
+import type { ShardResponse, Job } from './job.js';
 
 const TIMEOUT_MS = 2000;
 
 /** @param then gets the nodes at which the command has failed, with the reasons */
-export function askOtherNodes(
+export function sendToOtherNodes(
   job: Job,
-  answers: readonly Answer[],
+  responses: readonly ShardResponse[],
   then: (failures: [place: string, error: string][]) => void,
 ): void {
   const { context, map, lanes } = job.routing;
-  const reached = answers.flatMap(({ lane }) => lane?.shard.server.address ?? []);
+  const reached = responses.flatMap(({ lane }) => lane?.shard.server.address ?? []);
   const others = [...map.nodes.values()].filter(
     ({ address }) => !reached.some((each) => sameAddress(each, address)),
   );
@@ -27,7 +27,7 @@ export function askOtherNodes(
     if (problem !== null) failures.push([formatAddress(address), problem]);
     if (--missing === 0) job.later(() => then(failures))();
   };
-  const ask = (address: HostAndPort): void => {
+  const request = (address: HostAndPort): void => {
     const connection = new ClientConnection(context.platform, {
       address,
       username: login.at(-2),
@@ -42,5 +42,5 @@ export function askOtherNodes(
     });
   };
   for (const node of others)
-    map.confirm(node, (problem) => (problem === null ? ask(node.address) : end(node.address, problem)));
+    map.confirm(node, (problem) => (problem === null ? request(node.address) : end(node.address, problem)));
 }

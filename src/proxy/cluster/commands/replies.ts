@@ -1,7 +1,7 @@
 /** Parses and builds the replies that a cluster proxy merges or changes, and defines its errors. Pure. */
 import { BytesSet } from '../../../base/resp/bytes-map.js';
 import { beginningOf, elementsOf, errorTextOf, ReplyType } from '../../framing/reply-scanner.js';
-import { encodeReply, errorReply } from '../../own-replies.js';
+import { encodeReply, errorReply } from '../../proxy-replies.js';
 
 export const CROSS_SLOT = errorReply(
   "CROSSSLOT Keys in request don't hash to the same slot. Give them the same hash tag, as in {user1}:name and {user1}:cart.",
@@ -20,7 +20,7 @@ export function notInTransaction(name: string): Buffer {
 
 /** @param failures where the command has failed, and how */
 export function partlyExecuted(failures: readonly (readonly [place: string, error: string])[]): Buffer {
-  const shown = failures.slice(0, 5).map(([place, error]) => `${place}: ${error.replace(/\.$/, '')}`);
+  const shown = failures.slice(0, 5).map(([node, error]) => `${node}: ${error.replace(/\.$/, '')}`);
   const more = failures.length > shown.length ? `; and ${failures.length - shown.length} more` : '';
   return errorReply(
     `PARTIAL The command may have taken effect in part. It has failed at ${shown.join('; ')}${more}.`,

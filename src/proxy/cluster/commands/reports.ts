@@ -1,7 +1,7 @@
 /** Joins the reports of several masters to that of one server: LATENCY, MEMORY and FUNCTION STATS. Pure. */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { beginningOf, elementsOf, ReplyType } from '../../framing/reply-scanner.js';
-import { encodeReply } from '../../own-replies.js';
+import { encodeReply } from '../../proxy-replies.js';
 import { aggregate, bulk, integer, integerIn, isNull, textIn } from './replies.js';
 
 /** The averages of MEMORY STATS are weighted by this field, and the others by the memory in use. */

@@ -13,14 +13,14 @@ import type { Job } from './job.js';
 import { aggregate, bulk, integerIn, textIn } from './replies.js';
 
 /** A cursor has 14 bits for the slot, and 37 for the position inside it (engine/commands/generic/slot-scan.ts). */
-const PLACE_BITS = 37n;
+const POSITION_BITS = 37n;
 /** No cursor of scan.ts has both of these bits, because the cursors of a Vedette node are even. */
 const LOW_MARK = 1n << 21n;
 const HIGH_MARK = 1n << 52n;
 const DEFAULT_COUNT = 10;
 /** The key limit for stock nodes, which can only list an entire slot. */
-const MOST_LISTED_KEYS = 100_000;
-const MOST_LISTED_SLOTS = 256;
+const MAX_LISTED_KEYS = 100_000;
+const MAX_LISTED_SLOTS = 256;
 
 export function isSlotCursor(cursor: bigint): boolean {
   return cursor >> 52n === 1n && (cursor & LOW_MARK) !== 0n;
@@ -29,7 +29,7 @@ export function isSlotCursor(cursor: bigint): boolean {
 /** One SCAN call of a client. It queries the nodes until they have visited COUNT keys. */
 export class SlotScan {
   private slot = 0;
-  private place = 0;
+  private position = 0;
   private visited = 0;
   private readonly keys: Buffer[] = [];
   private readonly options = new Map<string, string>();
@@ -47,8 +47,8 @@ export class SlotScan {
     for (let at = 2; at < args.length; at += 2) this.options.set(toLowerAscii(args[at]), args[at + 1] ?? '');
     if (cursor === null) return;
     const value = (((cursor - HIGH_MARK) >> 22n) << 21n) + (cursor & (LOW_MARK - 1n));
-    this.slot = Number(value >> PLACE_BITS);
-    this.place = Number(value & ((1n << PLACE_BITS) - 1n));
+    this.slot = Number(value >> POSITION_BITS);
+    this.position = Number(value & ((1n << POSITION_BITS) - 1n));
   }
 
   /** @param width how many slots to list at a node that cannot scan them */
@@ -58,7 +58,7 @@ export class SlotScan {
     const owner = this.slot < SLOT_COUNT ? owners.of(this.slot) : null;
     const count = Math.max(1, Number(this.options.get('count') ?? DEFAULT_COUNT));
     if (owner === null || this.visited >= count) this.end();
-    else if (owner.knowsProxies) this.scan();
+    else if (owner.supportsProxyFeatures) this.scan();
     else this.list(owner, width);
   }
 
@@ -69,28 +69,28 @@ export class SlotScan {
   }
 
   private end(): void {
-    const value = (BigInt(this.slot) << PLACE_BITS) + BigInt(this.place);
+    const value = (BigInt(this.slot) << POSITION_BITS) + BigInt(this.position);
     const cursor = HIGH_MARK + ((value >> 21n) << 22n) + LOW_MARK + (value & (LOW_MARK - 1n));
     this.job.end(aggregate([bulk(this.slot === SLOT_COUNT ? '0' : String(cursor)), aggregate(this.keys)]));
   }
 
   /** The node redirects this command like one for a key of the slot. */
   private scan(): void {
-    const { job, slot, place, visited } = this;
-    const args = ['SCAN', 'SLOTS', ...[slot, place, visited].map(String), ...job.args.slice(2)];
-    job.ask([{ to: slot, args, kind: Kind.Read, isMovable: false }], ([{ reply, lane }]) => {
+    const { job, slot, position, visited } = this;
+    const args = ['SCAN', 'SLOTS', ...[slot, position, visited].map(String), ...job.args.slice(2)];
+    job.request([{ to: slot, args, kind: Kind.Read, isMovable: false }], ([{ reply, lane }]) => {
       // The slot has moved to a node that cannot scan by slot.
       if (lane !== null && errorTextOf(reply) === 'ERR invalid cursor') return this.listAgain(lane.shard);
       if (isErrorReply(reply)) return job.end(reply);
       const elements = elementsOf(reply);
-      [this.slot, this.place, this.visited] = elements.slice(0, 3).map(integerIn);
+      [this.slot, this.position, this.visited] = elements.slice(0, 3).map(integerIn);
       pushAll(this.keys, elementsOf(elements[3]));
       this.step();
     });
   }
 
   private listAgain(shard: Shard): void {
-    this.place = 0;
+    this.position = 0;
     this.job.withFreshMap(() => this.list(this.job.routing.map.owners.of(this.slot) ?? shard, 1));
   }
 
@@ -101,7 +101,7 @@ export class SlotScan {
     // Let a node produce the error for invalid options.
     if (!this.hasValidOptions) return this.giveUp();
     // Start over, because for a node that cannot scan by slot the cursor may be one from scan.ts.
-    if (this.place !== 0) this.slot = this.place = 0;
+    if (this.position !== 0) this.slot = this.position = 0;
     const holdersOf = (slot: number): Shard[] => [
       map.owners.of(slot) ?? owner,
       ...map.masters.filter(({ importing }) => importing.includes(slot)),
@@ -111,20 +111,20 @@ export class SlotScan {
     const found = slots.map((): Buffer[] => []);
     // Keys move from the owner to the target, so they are read in that order.
     const read = (isOwner: boolean, then: () => void): void => {
-      const questions = slots.flatMap((slot, at) =>
+      const requests = slots.flatMap((slot, at) =>
         (isOwner ? holders[at].slice(0, 1) : holders[at].slice(1)).map((to) => ({
           to,
-          args: ['CLUSTER', 'GETKEYSINSLOT', String(slot), String(MOST_LISTED_KEYS)],
+          args: ['CLUSTER', 'GETKEYSINSLOT', String(slot), String(MAX_LISTED_KEYS)],
           kind: Kind.Read,
           isMovable: false,
         })),
       );
-      job.ask(questions, (answers) => {
-        for (const { question, reply, lane } of answers) {
+      job.request(requests, (responses) => {
+        for (const { request, reply, lane } of responses) {
           if (lane === null) return job.end(reply);
-          if (isErrorReply(reply) || parseInt(beginningOf(reply).slice(1)) >= MOST_LISTED_KEYS)
+          if (isErrorReply(reply) || parseInt(beginningOf(reply).slice(1)) >= MAX_LISTED_KEYS)
             return this.giveUp();
-          pushAll(found[Number(question.args[2]) - slots[0]], elementsOf(reply));
+          pushAll(found[Number(request.args[2]) - slots[0]], elementsOf(reply));
         }
         then();
       });
@@ -137,7 +137,7 @@ export class SlotScan {
       const keys = valid.flat();
       this.slot += valid.length;
       this.visited += keys.length;
-      this.filter(keys, () => this.step(Math.min(MOST_LISTED_SLOTS, 2 * width)));
+      this.filter(keys, () => this.step(Math.min(MAX_LISTED_SLOTS, 2 * width)));
     };
     read(true, () => read(false, () => job.withFreshMap(accept)));
   }
@@ -151,14 +151,14 @@ export class SlotScan {
       pushAll(this.keys, matching);
       return then();
     }
-    const questions = matching
+    const requests = matching
       .map(textIn)
       .map((key) => ({ to: keySlot(key), args: ['TYPE', key], kind: Kind.Read, isMovable: false }));
-    job.ask(questions, (answers) => {
-      if (answers.some(({ reply }) => isErrorReply(reply))) return this.giveUp();
+    job.request(requests, (responses) => {
+      if (responses.some(({ reply }) => isErrorReply(reply))) return this.giveUp();
       pushAll(
         this.keys,
-        matching.filter((_, at) => isWord(type, errorTextOf(answers[at].reply))),
+        matching.filter((_, at) => isWord(type, errorTextOf(responses[at].reply))),
       );
       then();
     });

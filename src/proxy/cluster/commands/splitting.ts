@@ -7,11 +7,11 @@ import { keySlot } from '../../../base/resp/key-slot.js';
 import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.js';
 import { Kind } from '../../commands/kinds.js';
 import { pooledCopy } from '../../framing/buffer-pool.js';
-import { textOfWord, type Word } from '../../framing/command-scanner.js';
+import { textOfArgument, type Argument } from '../../framing/command-scanner.js';
 import { elementsOf, errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
-import { encodeReply, errorReply, OK } from '../../own-replies.js';
-import { commandOf, Company, Part } from '../order/part.js';
-import type { Routing } from './job.js';
+import { encodeReply, errorReply, OK } from '../../proxy-replies.js';
+import { commandOf, ConcurrencyClass, Part } from '../order/command-part.js';
+import type { RoutingContext } from './job.js';
 import { SPLIT_STEPS } from './keys.js';
 import { bulk, isUnconfirmed, partlyExecuted, sum, withHeader } from './replies.js';
 
@@ -23,17 +23,17 @@ const MSET_NOT_ATOMIC = errorReply(
 
 interface Piece {
   readonly slot: number;
-  readonly args: Word[];
+  readonly args: Argument[];
   /** The positions of this piece's keys among the command's keys. */
-  readonly places: number[];
+  readonly positions: number[];
 }
 
 /** Returns false if the command has no keys in several slots. */
 export function sendSplit(
-  routing: Routing,
+  routing: RoutingContext,
   number: number,
   name: string,
-  args: readonly Word[],
+  args: readonly Argument[],
   kind: Kind,
 ): boolean {
   const { dispatcher, map, replies } = routing;
@@ -53,8 +53,8 @@ export function sendSplit(
     replies.reply(number, MSET_NOT_ATOMIC);
     return true;
   }
-  const answers = new Array<Buffer>(pieces.length);
-  const answerHolds: SharedBuffer[] = [];
+  const responses = new Array<Buffer>(pieces.length);
+  const responseHolds: SharedBuffer[] = [];
   let missing = pieces.length;
   let heldBytes = 0;
   let isTooLarge = false;
@@ -66,75 +66,77 @@ export function sendSplit(
         heldBytes > settings.maxClientBytes &&
         memory.usedBytes > settings.maxTotalBytes;
       if (!isTooLarge) {
-        answers[index] = reply;
+        responses[index] = reply;
         heldBytes += reply.length;
         replies.count(reply.length);
-        pushAll(answerHolds, holds.splice(0));
+        pushAll(responseHolds, holds.splice(0));
       }
       releaseAll(holds);
       // The invalidation of a key must not overtake the reply that has its value.
       if (--missing > 0) return replies.holdMessagesFor(number);
       replies.count(-heldBytes);
-      const failure = isTooLarge ? TOO_LARGE : failureOf(pieces, answers, kind);
-      const joined = failure === null ? join(name, pieces, answers) : [failure];
+      const failure = isTooLarge ? TOO_LARGE : failureOf(pieces, responses, kind);
+      const joined = failure === null ? join(name, pieces, responses) : [failure];
       if (joined === null) routing.onMismatch(`A shard's reply does not fit its part of '${name}'.`);
-      else replies.reply(number, pooledCopy(memory.pool, joined, answerHolds));
-      releaseAll(answerHolds);
+      else replies.reply(number, pooledCopy(memory.pool, joined, responseHolds));
+      releaseAll(responseHolds);
     };
-    const command = own.every((word) => typeof word === 'string')
+    const command = own.every((arg) => typeof arg === 'string')
       ? commandOf(own, kind)
-      : { bytes: pooledCopy(memory.pool, encodeWords(own), holds), kind };
-    dispatcher.submit(new Part(number, slot, Company.Slots, { commands: [command], holds, onReplies }));
+      : { bytes: pooledCopy(memory.pool, encodeArguments(own), holds), kind };
+    dispatcher.submit(
+      new Part(number, slot, ConcurrencyClass.Slots, { commands: [command], holds, onReplies }),
+    );
   }
   return true;
 }
 
 /** Encodes a command as pieces, without copying its large arguments. */
-function encodeWords(words: readonly Word[]): Buffer[] {
-  const encode = (word: Word): Buffer[] =>
-    typeof word === 'string' ? [bulk(word)] : [encodeReply(`$${word.length}`), word, encodeReply('')];
-  return [encodeReply(`*${words.length}`), ...words.flatMap(encode)];
+function encodeArguments(rawArgs: readonly Argument[]): Buffer[] {
+  const encode = (arg: Argument): Buffer[] =>
+    typeof arg === 'string' ? [bulk(arg)] : [encodeReply(`$${arg.length}`), arg, encodeReply('')];
+  return [encodeReply(`*${rawArgs.length}`), ...rawArgs.flatMap(encode)];
 }
 
-function piecesOf(args: readonly Word[], step: number): Piece[] {
+function piecesOf(args: readonly Argument[], step: number): Piece[] {
   const pieces = new Map<number, Piece>();
   for (let at = 1; at < args.length; at += step) {
-    const slot = keySlot(textOfWord(args[at]));
-    const piece = pieces.get(slot) ?? { slot, args: [args[0]], places: [] };
+    const slot = keySlot(textOfArgument(args[at]));
+    const piece = pieces.get(slot) ?? { slot, args: [args[0]], positions: [] };
     pieces.set(slot, piece);
     pushAll(piece.args, args.slice(at, at + step));
-    piece.places.push((at - 1) / step);
+    piece.positions.push((at - 1) / step);
   }
   return [...pieces.values()];
 }
 
-function byKey({ slot, args, places }: Piece): Piece[] {
-  return places.map((place, at) => ({ slot, args: [args[0], args[at + 1]], places: [place] }));
+function byKey({ slot, args, positions }: Piece): Piece[] {
+  return positions.map((position, at) => ({ slot, args: [args[0], args[at + 1]], positions: [position] }));
 }
 
-function failureOf(pieces: readonly Piece[], answers: readonly Buffer[], kind: Kind): Buffer | null {
-  const errors = answers.filter(isErrorReply);
+function failureOf(pieces: readonly Piece[], responses: readonly Buffer[], kind: Kind): Buffer | null {
+  const errors = responses.filter(isErrorReply);
   if (errors.length === 0) return null;
-  if (kind === Kind.Read || (errors.length === answers.length && !errors.some(isUnconfirmed)))
+  if (kind === Kind.Read || (errors.length === responses.length && !errors.some(isUnconfirmed)))
     return errors[0];
   return partlyExecuted(
     pieces.flatMap(({ slot }, at) =>
-      isErrorReply(answers[at]) ? [[`slot ${slot}`, errorTextOf(answers[at])]] : [],
+      isErrorReply(responses[at]) ? [[`slot ${slot}`, errorTextOf(responses[at])]] : [],
     ),
   );
 }
 
 /** Returns the pieces of the reply; null if an answer has the wrong type or the wrong number of values. */
-function join(name: string, pieces: readonly Piece[], answers: readonly Buffer[]): Buffer[] | null {
-  if (name === 'mset') return answers.every((answer) => answer.equals(OK)) ? [OK] : null;
+function join(name: string, pieces: readonly Piece[], responses: readonly Buffer[]): Buffer[] | null {
+  if (name === 'mset') return responses.every((response) => response.equals(OK)) ? [OK] : null;
   const type = name === 'mget' ? ReplyType.Array : ReplyType.Integer;
-  if (answers.some((answer) => (answer[0] as ReplyType) !== type)) return null;
-  if (name !== 'mget') return [sum(answers)];
-  const values = new Array<Buffer>(pieces.reduce((count, { places }) => count + places.length, 0));
-  for (const [index, { places }] of pieces.entries()) {
-    const elements = elementsOf(answers[index]);
-    if (elements.length !== places.length) return null;
-    for (const [at, value] of elements.entries()) values[places[at]] = value;
+  if (responses.some((response) => (response[0] as ReplyType) !== type)) return null;
+  if (name !== 'mget') return [sum(responses)];
+  const values = new Array<Buffer>(pieces.reduce((count, { positions }) => count + positions.length, 0));
+  for (const [index, { positions }] of pieces.entries()) {
+    const elements = elementsOf(responses[index]);
+    if (elements.length !== positions.length) return null;
+    for (const [at, value] of elements.entries()) values[positions[at]] = value;
   }
   return withHeader(values);
 }

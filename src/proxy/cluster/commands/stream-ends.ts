@@ -3,14 +3,14 @@ import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import {
-  followsOwnEntry,
+  followsPipelinedAdd,
   resolveStreamEnds,
   streamEndsIn,
-  type EndAsker,
+  type StreamEndRequester,
 } from '../../commands/stream-ends.js';
 import { errorTextOf } from '../../framing/reply-scanner.js';
 import type { CommandQueue } from '../../state/command-queue.js';
-import { Company, Part } from '../order/part.js';
+import { ConcurrencyClass, Part } from '../order/command-part.js';
 import type { Job } from './job.js';
 
 /** The id lookups are sent with the earlier commands of a pipeline, because one of those may make another client add the awaited entry. */
@@ -19,24 +19,24 @@ export function readFromEnds(job: Job, queue: CommandQueue): void {
   const { clock } = routing.context.platform;
   const slot = keySlot(streamEndsIn(args)[0].key);
   const startedAtMs = clock.monotonicMs();
-  const isDue = !followsOwnEntry(queue, number, args);
-  const asker: EndAsker = {
+  const isDue = !followsPipelinedAdd(queue, number, args);
+  const requester: StreamEndRequester = {
     isVedette: routing.map.owners.of(slot)?.server.isVedette === true,
     waitedMs: () => (isDue ? clock.monotonicMs() - startedAtMs : 0),
-    ask: (questions, then) =>
-      job.ask(
-        questions.map(({ key, args }) => ({ to: keySlot(key), args, kind: Kind.Read, isMovable: false })),
-        (answers) => {
-          const replies = answers.map(({ reply }) => reply);
+    request: (requests, then) =>
+      job.request(
+        requests.map(({ key, args }) => ({ to: keySlot(key), args, kind: Kind.Read, isMovable: false })),
+        (responses) => {
+          const replies = responses.map(({ reply }) => reply);
           const failure = replies.find((reply) => errorTextOf(reply).startsWith('MASTERDOWN '));
           if (failure === undefined) then(replies);
           else job.end(failure);
         },
-        Company.Slots,
+        ConcurrencyClass.Slots,
       ),
   };
-  resolveStreamEnds(args, asker, (resolved) => {
-    const part = new Part(number, slot, Company.None, null);
+  resolveStreamEnds(args, requester, (resolved) => {
+    const part = new Part(number, slot, ConcurrencyClass.None, null);
     part.replacement = encodeCommand(resolved);
     part.blockedAtMs = startedAtMs;
     job.endWith(part);

@@ -7,10 +7,17 @@ import { releaseAll, type SharedBuffer } from '../../../base/resp/shared-buffer.
 import { Kind } from '../../commands/kinds.js';
 import { pooledCopy } from '../../framing/buffer-pool.js';
 import { errorTextOf, isErrorReply } from '../../framing/reply-scanner.js';
-import { errorReply, OK, QUEUED, TRANSACTION_FAILED, transactionFailedFor } from '../../own-replies.js';
+import { errorReply, OK, QUEUED, TRANSACTION_FAILED, transactionFailedFor } from '../../proxy-replies.js';
 import type { Lane } from '../lanes/lane.js';
-import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, Part, type PartCommand } from '../order/part.js';
-import type { Job, Routing } from './job.js';
+import {
+  ANY_SHARD,
+  commandOf,
+  ConcurrencyClass,
+  MESSAGE_SHARD,
+  Part,
+  type PartCommand,
+} from '../order/command-part.js';
+import type { Job, RoutingContext } from './job.js';
 import { NO_SLOT } from './keys.js';
 import { CROSS_SLOT, nullReply, withHint } from './replies.js';
 
@@ -22,14 +29,14 @@ const REDIRECTED = /^(?:MOVED|ASK|TRYAGAIN|CLUSTERDOWN) /;
 /** The estimated memory overhead of one queued command. */
 const OVERHEAD_BYTES = 128;
 
-interface Open {
+interface OpenTransaction {
   /** The transaction's commands, starting with MULTI. */
   readonly commands: PartCommand[];
   /**
    * The commands without a reply so far: their numbers, by position in the transaction. They get the server's replies if EXEC arrives with
    * them.
    */
-  readonly unanswered: Map<number, number>;
+  readonly awaitingReply: Map<number, number>;
   /** The buffers of large commands and replies. */
   readonly holds: SharedBuffer[];
   slot: number;
@@ -40,7 +47,7 @@ interface Open {
 interface Watch {
   readonly slot: number;
   readonly lanes: Set<Lane>;
-  readonly wasAsked: boolean;
+  readonly usedAsking: boolean;
   /** Why EXEC must not run; null if it may. */
   verdict: 'changed' | 'several slots' | null;
 }
@@ -48,10 +55,10 @@ interface Watch {
 export class Transactions {
   /** Whether a server has accepted a MULTI from the current user. After a refused MULTI the commands would run one by one. */
   isPermitted = false;
-  private open: Open | null = null;
+  private open: OpenTransaction | null = null;
   private watch: Watch | null = null;
 
-  constructor(private readonly routing: Routing) {}
+  constructor(private readonly routing: RoutingContext) {}
 
   get isOpen(): boolean {
     return this.open !== null;
@@ -71,10 +78,10 @@ export class Transactions {
 
   /** @param number the command number of MULTI; null if it has been answered already */
   begin(number: number | null): void {
-    const unanswered = new Map(number === null ? [] : [[0, number]]);
+    const awaitingReply = new Map(number === null ? [] : [[0, number]]);
     this.open = {
       commands: [MULTI],
-      unanswered,
+      awaitingReply,
       holds: [],
       slot: this.watch?.slot ?? NO_SLOT,
       sizeBytes: 0,
@@ -90,7 +97,10 @@ export class Transactions {
       else if (errorTextOf(reply).startsWith('MASTERDOWN ')) this.fail();
       job.end(this.isOpen ? OK : reply);
     };
-    const part = new Part(job.number, ANY_SHARD, Company.Job, { commands: [MULTI, EXEC], onReplies });
+    const part = new Part(job.number, ANY_SHARD, ConcurrencyClass.Job, {
+      commands: [MULTI, EXEC],
+      onReplies,
+    });
     part.isMovable = true;
     this.routing.dispatcher.submit(part);
   }
@@ -108,7 +118,7 @@ export class Transactions {
     if (slot !== NO_SLOT) open.slot = slot;
     open.sizeBytes += sizeBytes;
     memory.usedBytes += sizeBytes;
-    open.unanswered.set(open.commands.length, number);
+    open.awaitingReply.set(open.commands.length, number);
     open.commands.push({ bytes: pooledCopy(memory.pool, [bytes], open.holds), kind });
   }
 
@@ -119,11 +129,12 @@ export class Transactions {
   }
 
   /** Replies QUEUED to the commands so far, because the client waits for that before it sends EXEC. */
-  answerQueued(): void {
+  replyQueued(): void {
     if (this.open === null) return;
-    const { unanswered } = this.open;
-    for (const [place, number] of unanswered) this.routing.replies.reply(number, place === 0 ? OK : QUEUED);
-    unanswered.clear();
+    const { awaitingReply } = this.open;
+    for (const [position, number] of awaitingReply)
+      this.routing.replies.reply(number, position === 0 ? OK : QUEUED);
+    awaitingReply.clear();
   }
 
   execute(number: number): void {
@@ -135,30 +146,31 @@ export class Transactions {
     const [lane] = watch?.lanes ?? [];
     if (watch !== null && (watch.verdict !== null || watch.lanes.size > 1))
       return this.discard(number, changed);
-    const onReplies = (replies: readonly Buffer[], answerer: Lane | null): void => {
+    const onReplies = (replies: readonly Buffer[], replyingLane: Lane | null): void => {
       // Only a part for a fixed shard sees its redirection as a reply.
-      const isMoved = answerer === null && REDIRECTED.test(errorTextOf(replies[0]));
-      for (const [place, own] of open.unanswered) {
-        const reply = answerer === null ? (place === 0 ? OK : QUEUED) : withHint(replies[place]);
+      const isMoved = replyingLane === null && REDIRECTED.test(errorTextOf(replies[0]));
+      for (const [position, own] of open.awaitingReply) {
+        const reply = replyingLane === null ? (position === 0 ? OK : QUEUED) : withHint(replies[position]);
         routing.replies.reply(own, reply);
       }
-      routing.replies.reply(number, isMoved ? changed : execReplyOf(open, replies, answerer !== null));
+      routing.replies.reply(number, isMoved ? changed : execReplyOf(open, replies, replyingLane !== null));
       releaseAll(open.holds);
     };
     const slot = open.slot === NO_SLOT ? MESSAGE_SHARD : open.slot;
     const commands = [...open.commands, EXEC];
     const publishes = commands.some(({ kind }) => kind === Kind.Publish);
-    const company = watch !== null || publishes || slot < 0 ? Company.None : Company.Slots;
-    const part = new Part(number, slot, company, { commands, holds: open.holds, onReplies });
+    const concurrencyClass =
+      watch !== null || publishes || slot < 0 ? ConcurrencyClass.None : ConcurrencyClass.Slots;
+    const part = new Part(number, slot, concurrencyClass, { commands, holds: open.holds, onReplies });
     if (watch !== null) part.shard = lane.shard;
-    if (watch?.wasAsked === true) part.importer = lane.shard;
+    if (watch?.usedAsking === true) part.importer = lane.shard;
     this.watch = null;
     this.close();
     routing.dispatcher.submit(part);
   }
 
   discard(number: number, reply: Buffer): void {
-    this.answerQueued();
+    this.replyQueued();
     this.free();
     this.unwatch();
     this.routing.replies.reply(number, reply);
@@ -170,13 +182,13 @@ export class Transactions {
     if (this.watch !== null && slot >= 0) slots.add(this.watch.slot);
     if (slots.size > 1) {
       // Keep a watch, because a client that has not waited for this reply must not get an unprotected transaction.
-      this.watch ??= { slot, lanes: new Set(), wasAsked: false, verdict: null };
+      this.watch ??= { slot, lanes: new Set(), usedAsking: false, verdict: null };
       this.watch.verdict = 'several slots';
       return job.end(CROSS_SLOT);
     }
-    job.askOne(slot, false, ({ reply, lane, wasAsked }) => {
+    job.requestOne(slot, false, ({ reply, lane, usedAsking }) => {
       if (lane !== null && isErrorReply(reply)) return job.end(reply);
-      const watch = (this.watch ??= { slot, lanes: new Set(), wasAsked, verdict: null });
+      const watch = (this.watch ??= { slot, lanes: new Set(), usedAsking, verdict: null });
       if (lane === null) watch.verdict ??= 'changed';
       else watch.lanes.add(lane);
       job.end(OK);
@@ -211,10 +223,16 @@ export class Transactions {
 }
 
 /** The reply to EXEC. If the server has refused a command to which the proxy replied QUEUED, this reply gives the reason. */
-function execReplyOf({ unanswered }: Open, replies: readonly Buffer[], isFromServer: boolean): Buffer {
+function execReplyOf(
+  { awaitingReply }: OpenTransaction,
+  replies: readonly Buffer[],
+  isFromServer: boolean,
+): Buffer {
   const reply = replies[replies.length - 1];
   if (!isFromServer) return transactionFailedFor(reply);
-  const hidden = replies.slice(0, -1).find((each, place) => isErrorReply(each) && !unanswered.has(place));
+  const hidden = replies
+    .slice(0, -1)
+    .find((each, position) => isErrorReply(each) && !awaitingReply.has(position));
   if (hidden === undefined || !reply.equals(TRANSACTION_FAILED)) return withHint(reply);
   const reason = withHint(hidden).latin1Slice().slice(1, -2).replace(/^ERR /, '');
   return errorReply(`EXECABORT Transaction discarded because of: ${reason}`);

@@ -1,6 +1,6 @@
 /** Sorts the output of a lane into replies, one for each command, and messages. */
 import type { ReplyOutput } from '../../framing/output.js';
-import { OK } from '../../own-replies.js';
+import { OK } from '../../proxy-replies.js';
 import { ClientReplies } from '../../state/client-replies.js';
 import type { CommandQueue } from '../../state/command-queue.js';
 import type { ConnectionState } from '../../state/connection-state.js';
@@ -24,9 +24,9 @@ export class LaneReplies extends ClientReplies {
     super(commands, state, recorder, lane, () => undefined);
   }
 
-  override answer(reply: Buffer, cursorTag: number): void {
+  override respond(reply: Buffer, cursorTag: number): void {
     this.passes = 'reply';
-    super.answer(reply, cursorTag);
+    super.respond(reply, cursorTag);
     this.passes = 'message';
   }
 

@@ -4,7 +4,7 @@
  */
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { isBlocking, Kind } from '../../commands/kinds.js';
-import { isScriptCall, mayFollowEffect, refusalOf, RefusalJudge } from '../../commands/refusals.js';
+import { isScriptCall, mayFollowEffect, refusalOf, RefusalClassifier } from '../../commands/refusals.js';
 import { unsubscribedChannelOf } from '../../commands/shard-unsubscribe.js';
 import type { ProxyContext } from '../../context.js';
 import { pooledCopy } from '../../framing/buffer-pool.js';
@@ -12,16 +12,16 @@ import { argumentsOf } from '../../framing/command-scanner.js';
 import { errorTextOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import type { AcknowledgedWrites } from '../../in-flight/acknowledged-writes.js';
 import { Upstream, type UpstreamOwner } from '../../links/upstream.js';
-import { MessagePlace } from '../../messages/message-place.js';
+import { MessagePosition } from '../../messages/message-position.js';
 import { CommandQueue } from '../../state/command-queue.js';
 import { ConnectionState } from '../../state/connection-state.js';
-import type { LaneHooks } from '../../state/conversation.js';
+import type { LaneHooks } from '../../state/client-context.js';
 import { StateRecorder } from '../../state/state-recorder.js';
 import { confirmationIn } from '../../state/subscriptions.js';
 import { TrackingPeer } from '../../state/tracking.js';
 import type { Shard } from '../map/shard.js';
 import { Fifo } from '../order/fifo.js';
-import type { Part, PartCommand } from '../order/part.js';
+import type { Part, PartCommand } from '../order/command-part.js';
 import { fencedReply, redirectionIn, type Redirection } from '../order/redirections.js';
 import { LaneReplies, type LaneOutput } from './lane-replies.js';
 
@@ -38,14 +38,14 @@ export interface LaneOwner extends UpstreamOwner {
   readonly hasFeeds: boolean;
   /** Receives the reply to a part without a subrequest. The bytes stay valid until {@link flush}. */
   onReply(part: Part, bytes: Buffer, start: number, end: number): void;
-  onErrandDone(part: Part, lane: Lane, replies: readonly Buffer[]): void;
+  onSubrequestDone(part: Part, lane: Lane, replies: readonly Buffer[]): void;
   onRedirected(part: Part, lane: Lane, redirection: Redirection): void;
   onMessage(lane: Lane, bytes: Buffer): void;
   onShardChannelsLost(): void;
   /** The master has refused the lane's first connection with this error. */
   onShardFull(lane: Lane, error: Buffer): void;
   /** Called when the master is running a slow script. Returns true if the part goes to another shard. */
-  evades(part: Part, lane: Lane): boolean;
+  reroutes(part: Part, lane: Lane): boolean;
   /** The lane has something to do. */
   wake(lane: Lane): void;
   isLatest(lane: Lane): boolean;
@@ -78,7 +78,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   /** The node that the present link is meant for. */
   private nodeId = '';
   /** The replies to the current subrequest so far, and the first redirection among them. */
-  private errandReplies: Buffer[] | null = null;
+  private subrequestReplies: Buffer[] | null = null;
   private redirection: Redirection | null = null;
 
   constructor(
@@ -95,7 +95,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
       onReceiverLost: () => undefined,
     }));
     const replies = new LaneReplies(queue, state, new StateRecorder(context, queue, state, peer), this);
-    const refusals = new RefusalJudge((digest) => context.scripts.find(digest, context.platform.hash));
+    const refusals = new RefusalClassifier((digest) => context.scripts.find(digest, context.platform.hash));
     this.upstream = new Upstream(
       {
         context,
@@ -123,8 +123,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.owner.hasEnded;
   }
 
-  get hasGivenUp(): boolean {
-    return this.owner.hasGivenUp;
+  get hasTimedOut(): boolean {
+    return this.owner.hasTimedOut;
   }
 
   get hasNoSlots(): boolean {
@@ -140,7 +140,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     return this.queue.tail;
   }
 
-  get answeredCount(): number {
+  get repliedCount(): number {
     return this.queue.head;
   }
 
@@ -182,7 +182,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   /** The server's id of the lane's connection; null if it has none at the moment. */
   get serverId(): number | null {
-    return this.upstream.leg?.link.clientId ?? null;
+    return this.upstream.activeLink?.link.clientId ?? null;
   }
 
   send(part: Part | null, bytes: Buffer, start: number, end: number, kind: Kind): void {
@@ -192,7 +192,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   }
 
   sendCommand(part: Part | null, { bytes, kind }: PartCommand): void {
-    if (kind === Kind.Subscription && this.owner.hasFeeds) this.state.place ??= new MessagePlace();
+    if (kind === Kind.Subscription && this.owner.hasFeeds)
+      this.state.messagePosition ??= new MessagePosition();
     this.send(part, bytes, 0, bytes.length, kind);
   }
 
@@ -200,16 +201,16 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   openFence(): void {
     if (!this.isFenced) return;
     this.isFenced = false;
-    const { leg, phase } = this.upstream;
+    const { activeLink, phase } = this.upstream;
     // A new link begins with an open fence.
-    if (leg === null || phase === 'preparing' || !this.hasFence) return;
-    leg.link.writer.request(this.fenceCommand);
-    leg.link.writer.flush();
+    if (activeLink === null || phase === 'preparing' || !this.hasFence) return;
+    activeLink.link.writer.request(this.fenceCommand);
+    activeLink.link.writer.flush();
   }
 
   /** Sends what can be sent. */
   work(): void {
-    if ((this.isFenced || this.queue.hasSettled) && this.upstream.usableLeg !== null) this.withdraw();
+    if ((this.isFenced || this.queue.hasSettled) && this.upstream.usableLink !== null) this.withdraw();
     this.upstream.advance();
     if (this.queue.sent > this.sentEnd) this.sentEnd = this.queue.sent;
   }
@@ -259,21 +260,21 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     if (isError) this.redirection ??= this.redirectionOf(bytes.subarray(start, end), this.queue.head);
     const { redirection } = this;
     if (redirection !== null) this.isFenced = true;
-    if (part.errand !== null) {
-      const { holds } = part.errand;
+    if (part.subrequest !== null) {
+      const { holds } = part.subrequest;
       const reply = bytes.subarray(start, end);
       const { pool } = this.owner.context.memory;
-      (this.errandReplies ??= []).push(
+      (this.subrequestReplies ??= []).push(
         holds === undefined ? Buffer.from(reply) : pooledCopy(pool, [reply], holds),
       );
-      if (this.errandReplies.length < part.errand.commands.length) return;
+      if (this.subrequestReplies.length < part.subrequest.commands.length) return;
     }
-    const { errandReplies: replies, busySlots } = this;
-    this.errandReplies = this.redirection = null;
+    const { subrequestReplies: replies, busySlots } = this;
+    this.subrequestReplies = this.redirection = null;
     if (busySlots?.delete(part.slot) === true && busySlots.size === 0) this.busySlots = null;
-    if (isError && isBusy(bytes.subarray(start, end)) && this.owner.evades(part, this)) return;
+    if (isError && isBusy(bytes.subarray(start, end)) && this.owner.reroutes(part, this)) return;
     if (redirection !== null) this.owner.onRedirected(part, this, redirection);
-    else if (replies !== null) this.owner.onErrandDone(part, this, replies);
+    else if (replies !== null) this.owner.onSubrequestDone(part, this, replies);
     else this.owner.onReply(part, bytes, start, end);
   }
 
@@ -291,7 +292,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
 
   onNewLink(): void {
     const { ssubscribe } = this.state.subscriptions;
-    if (this.state.place !== null) return;
+    if (this.state.messagePosition !== null) return;
     // The slots of the shard channels may have moved, so the client subscribes again at their current owners.
     if (ssubscribe.size > 0) this.owner.onShardChannelsLost();
     ssubscribe.clear();
@@ -305,7 +306,7 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   isForcedUnsubscription(reply: Buffer): boolean {
     const { state } = this;
     // A node lets a feed keep its shard channels when their slots move.
-    if (state.place !== null) return false;
+    if (state.messagePosition !== null) return false;
     const type: ReplyType = reply[0];
     const leaving = this.unsubscribingChannel;
     const mayBeOne =
@@ -318,8 +319,8 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
   }
 
   /** Whether the client survives a deliberate disconnect. It survives an idle timeout, because it may be busy with other shards. */
-  outlasts(purpose: string): boolean {
-    return IDLE_PURPOSE.test(purpose) && !this.owner.isLatest(this);
+  survivesDisconnect(disconnectReason: string): boolean {
+    return IDLE_PURPOSE.test(disconnectReason) && !this.owner.isLatest(this);
   }
 
   /** The channel of the SUNSUBSCRIBE that the next reply is for; null if it is for something else. */
@@ -338,9 +339,9 @@ export class Lane implements UpstreamOwner, LaneHooks, LaneOutput {
     const { upstream } = this;
     const text = errorTextOf(reply);
     const isOtherKind =
-      text.startsWith('ERR unknown command') && upstream.leg?.link.server.sharesLinks === true;
+      text.startsWith('ERR unknown command') && upstream.activeLink?.link.server.sharesLinks === true;
     if (text.startsWith('WRONGNODE ') || isOtherKind) {
-      upstream.leg?.link.carrier?.suspect();
+      upstream.activeLink?.link.carrier?.suspect();
       upstream.retryAt(null, 'another node has this address now');
     } else {
       this.hasFence = !isErrorReply(reply);

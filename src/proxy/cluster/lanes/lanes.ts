@@ -3,7 +3,7 @@ import { Kind } from '../../commands/kinds.js';
 import { AcknowledgedWrites } from '../../in-flight/acknowledged-writes.js';
 import { ConnectionState } from '../../state/connection-state.js';
 import type { Shard } from '../map/shard.js';
-import { commandOf } from '../order/part.js';
+import { commandOf } from '../order/command-part.js';
 import { Lane, type LaneOwner } from './lane.js';
 
 export class Lanes {

@@ -9,7 +9,7 @@ export class MasterCheck {
   nodeId: string | null = null;
   hasQuorum = true;
   /** Whether the node guards scripts and scans by slot. It is known with the id. */
-  knowsProxies = false;
+  supportsProxyFeatures = false;
 
   constructor(
     private readonly server: WatchedServer,
@@ -20,10 +20,10 @@ export class MasterCheck {
   renew(): void {
     const { server } = this;
     if (server.isVedette) {
-      server.ask(['INFO', 'replication'], (reply) => {
+      server.request(['INFO', 'replication'], (reply) => {
         if (typeof reply !== 'string') return;
         const info = infoFields(reply);
-        server.noteMode(info);
+        server.updateMode(info);
         if (hasQuorum(info) === this.hasQuorum) return;
         this.hasQuorum = !this.hasQuorum;
         this.onChange();
@@ -31,9 +31,9 @@ export class MasterCheck {
     }
     if (this.nodeId !== null) return;
     if (server.isVedette)
-      server.ask(['SESSION', 'SHARDS', '1'], (reply) => (this.knowsProxies = reply === 'OK'));
-    server.ask(['CLUSTER', 'NODES'], (reply) => {
-      server.noteDenial('CLUSTER NODES', reply, 'It gets no commands, because it may be another node.');
+      server.request(['SESSION', 'SHARDS', '1'], (reply) => (this.supportsProxyFeatures = reply === 'OK'));
+    server.request(['CLUSTER', 'NODES'], (reply) => {
+      server.warnOfDenial('CLUSTER NODES', reply, 'It gets no commands, because it may be another node.');
       if (typeof reply !== 'string') return;
       this.nodeId = parseClusterNodes(reply).find(({ flags }) => flags.has('myself'))?.id ?? null;
       this.onChange();

@@ -10,27 +10,27 @@ const TIMEOUT_MS = 1000;
 /** Routine polls skip a node for this long after a failed connection, which is expensive with TLS. */
 const RETRY_MS = 250;
 
-type Answer = Error | readonly NodeView[];
+type PollResult = Error | readonly NodeView[];
 
-interface Asked {
+interface PolledNode {
   readonly query: ClusterQuery;
   isAwaited: boolean;
   failures: number;
   retryAtMs: number;
   /** The callbacks that wait for a request which has not been sent yet. */
-  callbacks: ((answer: Answer) => void)[];
+  callbacks: ((response: PollResult) => void)[];
 }
 
 export class NodePoll {
-  private readonly nodes = new Map<string, Asked>();
+  private readonly nodes = new Map<string, PolledNode>();
 
   constructor(
     private readonly context: ProxyContext,
-    private readonly onAnswer: (address: HostAndPort, answer: Answer) => void,
+    private readonly onResponse: (address: HostAndPort, response: PollResult) => void,
   ) {}
 
   /** @param callback called when a request sent after this call has succeeded or failed */
-  ask(address: HostAndPort, callback?: (answer: Answer) => void): void {
+  request(address: HostAndPort, callback?: (response: PollResult) => void): void {
     const { platform, credentials } = this.context;
     const name = formatAddress(address);
     const node = this.nodes.get(name) ?? {
@@ -46,15 +46,15 @@ export class NodePoll {
       return;
     const callbacks = node.callbacks.splice(0);
     node.isAwaited = true;
-    node.query.ask((answer) => {
+    node.query.query((response) => {
       if (this.nodes.get(name) !== node) return;
       node.isAwaited = false;
-      node.failures = isError(answer) && !(answer instanceof ReplyError) ? node.failures + 1 : 0;
+      node.failures = isError(response) && !(response instanceof ReplyError) ? node.failures + 1 : 0;
       // The first failure is retried immediately, because a role change closes the connection once.
       node.retryAtMs = node.failures > 1 ? platform.clock.monotonicMs() + RETRY_MS : 0;
-      this.onAnswer(address, answer);
-      for (const each of callbacks) each(answer);
-      if (node.callbacks.length > 0) this.ask(address);
+      this.onResponse(address, response);
+      for (const each of callbacks) each(response);
+      if (node.callbacks.length > 0) this.request(address);
     });
   }
 

@@ -6,7 +6,7 @@ type Callback = (text: string | null) => void;
 
 export class ShardInfo {
   /** The callbacks of the request in flight. There is only one, so that clients cannot delay the checks on the control connection. */
-  private asked: Callback[] | null = null;
+  private inFlight: Callback[] | null = null;
   private readonly waiting = new Map<string, Callback[]>();
 
   constructor(private readonly shard: { readonly server: WatchedServer }) {}
@@ -15,33 +15,33 @@ export class ShardInfo {
    * Requests INFO. The response is at least as new as this call.
    * @param command its arguments contain no spaces
    */
-  ask(command: readonly string[], callback: Callback): void {
+  request(command: readonly string[], callback: Callback): void {
     const line = command.join(' ');
     const callbacks = this.waiting.get(line) ?? [];
     callbacks.push(callback);
     this.waiting.set(line, callbacks);
-    this.askNext();
+    this.requestNext();
   }
 
   /** Fails all waiting requests, because the master has failed. */
   giveUp(): void {
-    const callbacks = [this.asked ?? [], ...this.waiting.values()].flat();
-    this.asked = null;
+    const callbacks = [this.inFlight ?? [], ...this.waiting.values()].flat();
+    this.inFlight = null;
     this.waiting.clear();
     for (const callback of callbacks) callback(null);
   }
 
-  private askNext(): void {
-    if (this.asked !== null || this.waiting.size === 0) return;
+  private requestNext(): void {
+    if (this.inFlight !== null || this.waiting.size === 0) return;
     const [[line, callbacks]] = this.waiting;
     this.waiting.delete(line);
-    this.asked = callbacks;
-    this.shard.server.ask(line.split(' '), (reply) => {
-      if (this.asked !== callbacks) return;
+    this.inFlight = callbacks;
+    this.shard.server.request(line.split(' '), (reply) => {
+      if (this.inFlight !== callbacks) return;
       if (typeof reply !== 'string') return this.giveUp();
-      this.asked = null;
+      this.inFlight = null;
       for (const callback of callbacks) callback(reply);
-      this.askNext();
+      this.requestNext();
     });
   }
 }

@@ -25,28 +25,28 @@ import type { Timer } from '../../../base/platform/platform.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import type { ProxyContext } from '../../context.js';
-import { DORMANT_POLL_MS, RESTING_POLL_MS } from '../../servers/watched-server.js';
-import type { Holdings } from './holdings.js';
+import { DORMANT_POLL_MS, IDLE_POLL_MS } from '../../servers/watched-server.js';
+import type { SlotReports } from './slot-reports.js';
 import { NodePoll } from './node-poll.js';
 import { Shard } from './shard.js';
 import { SlotOwners } from './slot-owners.js';
 
 const POLL_MS = 100;
 /** The poll interval for a short time after a master has failed or become slow, because its successor will appear soon. */
-const HURRIED_POLL_MS = 15;
-const HURRY_MS = 1000;
+const FAST_POLL_MS = 15;
+const FAST_POLL_WINDOW_MS = 1000;
 /** A view that lacks most of the known nodes is accepted only when no better one has arrived for this long. */
-const SHRINKING_MS = 3000;
+const SHRUNK_VIEW_DELAY_MS = 3000;
 /** A new proxy waits this long for the view of a majority before it follows a node that may be cut off. */
 const MINORITY_WAIT_MS = 1500;
 /** A foreign view is logged only after this time, because the nodes of a new cluster may have slots before they know each other. */
-const MEETING_MS = 5000;
+const FORMATION_GRACE_MS = 5000;
 
 /**
  * How long messages wait for a shard's next master; this covers the default `cluster-node-timeout`. The limit is needed because no event
  * ends the wait for a shard that only the proxy cannot reach.
  */
-const LONGEST_FAILOVER_MS = 20_000;
+const MAX_FAILOVER_MS = 20_000;
 
 /** A node in the latest view. */
 export interface ClusterNode {
@@ -74,8 +74,8 @@ export class ShardMap {
   private shards: Shard[] = [];
   private shardCount = 0;
   private claims = new SlotMap();
-  private answeredAtMs = 0;
-  private lastAnswer = '';
+  private respondedAtMs = 0;
+  private lastViewText = '';
   private minoritySinceMs: number | null = null;
   private readonly poll: NodePoll;
   private readonly toReachable: (announced: HostAndPort) => HostAndPort;
@@ -87,7 +87,7 @@ export class ShardMap {
   /** The nodes that the last master with a quorum did not reach. */
   private suspectedIds: readonly string[] = [];
   /** The addresses at which another cluster responds, and when to log that; Infinity once it is logged. */
-  private readonly strangers = new Map<string, number>();
+  private readonly foreignNodes = new Map<string, number>();
 
   /** @param onChange called when the routing of this map or of one of its shards may have changed */
   constructor(
@@ -97,14 +97,14 @@ export class ShardMap {
   ) {
     this.mark = context.platform.random.hex(16);
     this.toReachable = addressTranslation(context.settings.addressMap);
-    this.poll = new NodePoll(context, (address, answer) =>
-      isError(answer) ? this.onFailure(address, answer) : this.onViews(address, answer),
+    this.poll = new NodePoll(context, (address, response) =>
+      isError(response) ? this.onFailure(address, response) : this.onViews(address, response),
     );
   }
 
   get master(): HostAndPort | null {
-    const isWhole = this.shards.every((shard) => shard.slotCount === 0 || shard.choose() !== null);
-    return (isWhole ? this.owners.of(0)?.choose()?.address : null) ?? null;
+    const isComplete = this.shards.every((shard) => shard.slotCount === 0 || shard.choose() !== null);
+    return (isComplete ? this.owners.of(0)?.choose()?.address : null) ?? null;
   }
 
   /**
@@ -112,8 +112,8 @@ export class ShardMap {
    * towards the end.
    */
   get masters(): Shard[] {
-    const mayGetKeys = ({ isAvailable, isNew, answers, importing }: Shard): boolean =>
-      isAvailable || isNew || (answers && importing.length > 0);
+    const mayGetKeys = ({ isAvailable, isNew, isResponsive, importing }: Shard): boolean =>
+      isAvailable || isNew || (isResponsive && importing.length > 0);
     return this.shards
       .filter((shard) => shard.slotCount > 0 || (mayGetKeys(shard) && !shard.isRetired))
       .sort(
@@ -134,18 +134,18 @@ export class ShardMap {
    * Whether the shards keep a message backlog, so that subscribers can get each message from the shard where it was published
    * (messages/feeds.ts).
    */
-  get keepsMessages(): boolean {
+  get hasMessageBacklog(): boolean {
     const owners = this.shards.filter(({ slotCount }) => slotCount > 0);
     return (
-      owners.some(({ keepsMessages }) => keepsMessages === true) &&
-      owners.every(({ keepsMessages }) => keepsMessages !== false)
+      owners.some(({ hasMessageBacklog }) => hasMessageBacklog === true) &&
+      owners.every(({ hasMessageBacklog }) => hasMessageBacklog !== false)
     );
   }
 
   /** Whether a shard with a message backlog has just lost its master, and has enough nodes to elect another. */
-  isRecovering({ keepsMessages, slotCount, lostAtMs, masterId, members }: Shard): boolean {
-    const limitMs = Math.min(LONGEST_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
-    if (keepsMessages !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
+  isRecovering({ hasMessageBacklog, slotCount, lostAtMs, masterId, members }: Shard): boolean {
+    const limitMs = Math.min(MAX_FAILOVER_MS, this.context.settings.maxWaitMs / 2);
+    if (hasMessageBacklog !== true || slotCount === 0 || this.nowMs - lostAtMs >= limitMs) return false;
     const { lacksMajority } = this;
     const living = [masterId, ...members].filter(
       (id) =>
@@ -157,7 +157,7 @@ export class ShardMap {
 
   start(): void {
     this.schedule();
-    for (const seed of this.seeds) this.poll.ask(seed);
+    for (const seed of this.seeds) this.poll.request(seed);
   }
 
   /** Called for the first client, which must not wait for the next poll of a dormant proxy. */
@@ -175,15 +175,15 @@ export class ShardMap {
   }
 
   /** Asks the masters of these shards for their views. Calls back when all have responded or failed. */
-  refresh(shards: readonly Shard[], callback: (holdings: Holdings) => void): void {
-    const holdings = new Map<Shard, NodeView>();
+  refresh(shards: readonly Shard[], callback: (reports: SlotReports) => void): void {
+    const reports = new Map<Shard, NodeView>();
     let missing = shards.length;
-    if (missing === 0) return callback(holdings);
+    if (missing === 0) return callback(reports);
     for (const shard of shards) {
-      this.poll.ask(shard.server.address, (answer) => {
-        const myself = isError(answer) ? undefined : answer.find(({ flags }) => flags.has('myself'));
-        if (myself?.id === shard.masterId && myself.masterId === null) holdings.set(shard, myself);
-        if (--missing === 0) callback(holdings);
+      this.poll.request(shard.server.address, (response) => {
+        const myself = isError(response) ? undefined : response.find(({ flags }) => flags.has('myself'));
+        if (myself?.id === shard.masterId && myself.masterId === null) reports.set(shard, myself);
+        if (--missing === 0) callback(reports);
       });
     }
   }
@@ -192,24 +192,24 @@ export class ShardMap {
   forgetCluster(): void {
     this.claims = new SlotMap();
     this.nodes = new Map();
-    for (const seed of this.seeds) this.poll.ask(seed);
+    for (const seed of this.seeds) this.poll.request(seed);
   }
 
   /** Asks whether a node is still at its address. Calls back with the reason if it is not. */
   confirm({ view, address }: ClusterNode, callback: (problem: string | null) => void): void {
-    this.poll.ask(address, (answer) => {
-      if (isError(answer)) return callback(reasonOf(answer));
-      const isSame = answer.some(({ id, flags }) => id === view.id && flags.has('myself'));
+    this.poll.request(address, (response) => {
+      if (isError(response)) return callback(reasonOf(response));
+      const isSame = response.some(({ id, flags }) => id === view.id && flags.has('myself'));
       if (!isSame) this.poll.reconnect(address);
-      callback(isSame && this.isUsable(answer) ? null : 'another node has this address now');
+      callback(isSame && this.isUsable(response) ? null : 'another node has this address now');
     });
   }
 
   /** Polls both nodes of a redirection, because they know best who owns the slot. */
-  noteRedirection(source: Shard, announced: HostAndPort): void {
+  onRedirection(source: Shard, announced: HostAndPort): void {
     const address = this.toReachable(announced);
-    this.poll.ask(source.server.address);
-    if (this.addresses.some((known) => sameAddress(known, address))) this.poll.ask(address);
+    this.poll.request(source.server.address);
+    if (this.addresses.some((known) => sameAddress(known, address))) this.poll.request(address);
   }
 
   /**
@@ -236,7 +236,7 @@ export class ShardMap {
   private get addresses(): HostAndPort[] {
     const known = [...this.nodes.values()].map(({ address }) => address);
     // Include the seeds, which the members keep current even when the known nodes are gone.
-    const needsSeeds = this.isLoginExclusive && this.troubled.length > 0;
+    const needsSeeds = this.isLoginExclusive && this.unhealthyShards.length > 0;
     if (this.available.length > 0 && known.length > 0 && !needsSeeds) return known;
     return [...known, ...this.seeds.filter((seed) => !known.some((each) => sameAddress(each, seed)))];
   }
@@ -251,40 +251,42 @@ export class ShardMap {
 
   /** Whether at most half of the shards work. No node is then marked as FAIL, although shards that elect by themselves keep serving. */
   private get lacksMajority(): boolean {
-    return this.available.length <= this.troubled.length;
+    return this.available.length <= this.unhealthyShards.length;
   }
 
-  private get troubled(): Shard[] {
+  private get unhealthyShards(): Shard[] {
     return this.shards.filter(
       ({ slotCount, isAvailable, server }) => slotCount > 0 && (!isAvailable || server.lateForMs >= 0),
     );
   }
 
   private schedule(): void {
-    const isHurried =
+    const pollsFast =
       this.context.counters.clients > 0 &&
-      this.troubled.some(({ isAvailable, lostAtMs }) => isAvailable || this.nowMs - lostAtMs < HURRY_MS);
+      this.unhealthyShards.some(
+        ({ isAvailable, lostAtMs }) => isAvailable || this.nowMs - lostAtMs < FAST_POLL_WINDOW_MS,
+      );
     this.timer?.cancel();
     this.isDormant =
       this.available.reduce((sum, { isDormant, slotCount }) => sum + (isDormant ? slotCount : 0), 0) ===
       SLOT_COUNT;
-    const delayMs = isHurried ? HURRIED_POLL_MS : this.isDormant ? DORMANT_POLL_MS : POLL_MS;
+    const delayMs = pollsFast ? FAST_POLL_MS : this.isDormant ? DORMANT_POLL_MS : POLL_MS;
     this.timer = this.context.platform.timers.after(delayMs, () => this.tick());
   }
 
   private tick(): void {
-    this.review(false);
+    this.reconcile(false);
     // Poll less often without clients. Each member of a cluster has a proxy, and their polls would only slow the nodes' election.
-    const isResting = this.messageShard?.isResting === true;
-    const isDue = this.nowMs - this.polledAtMs >= (isResting ? RESTING_POLL_MS : POLL_MS);
+    const isIdle = this.messageShard?.isIdle === true;
+    const isDue = this.nowMs - this.polledAtMs >= (isIdle ? IDLE_POLL_MS : POLL_MS);
     if (isDue) {
       const { addresses } = this;
       this.polledAtMs = this.nowMs;
       this.poll.keepOnly(addresses);
-      this.poll.ask(addresses[this.turn++ % addresses.length]);
-      this.askForSuspicions();
+      this.poll.request(addresses[this.turn++ % addresses.length]);
+      this.pollForSuspicions();
     }
-    if (isDue || !isResting) this.askSuccessors();
+    if (isDue || !isIdle) this.pollSuccessors();
     this.schedule();
   }
 
@@ -292,29 +294,29 @@ export class ShardMap {
    * Polls a working master out of turn. Subscribers wait until a master suspects the nodes of a lost shard, and its regular turn may come
    * only after all the silent nodes.
    */
-  private askForSuspicions(): void {
+  private pollForSuspicions(): void {
     const isOverdue = (shard: Shard): boolean =>
-      !shard.isAvailable && this.nowMs - shard.lostAtMs >= HURRY_MS && this.isRecovering(shard);
+      !shard.isAvailable && this.nowMs - shard.lostAtMs >= FAST_POLL_WINDOW_MS && this.isRecovering(shard);
     if (!this.shards.some(isOverdue) || !this.lacksMajority) return;
     const master = this.nodes.get(this.available.at(0)?.masterId ?? '');
-    if (master !== undefined) this.poll.ask(master.address);
+    if (master !== undefined) this.poll.request(master.address);
   }
 
-  private askSuccessors(): void {
-    for (const { members, server } of this.troubled) {
+  private pollSuccessors(): void {
+    for (const { members, server } of this.unhealthyShards) {
       if (server.report !== null) server.recheck(() => undefined);
       for (const id of members) {
         const node = this.nodes.get(id);
-        if (node !== undefined) this.poll.ask(node.address);
+        if (node !== undefined) this.poll.request(node.address);
       }
     }
   }
 
-  private onNews(): void {
+  private onShardChanged(): void {
     const count = this.available.length;
-    this.review(false);
+    this.reconcile(false);
     if (this.timer === null || this.available.length >= count) return;
-    this.askSuccessors();
+    this.pollSuccessors();
     this.schedule();
   }
 
@@ -341,35 +343,35 @@ export class ShardMap {
     }
     if (this.awaitsMajority(source, members)) return;
     // The epochs of replaced nodes must not outrank the claims of their successors.
-    if (this.isLoginExclusive && !this.hasMostNodes(members)) this.claims = new SlotMap();
-    this.strangers.delete(formatAddress(source));
-    this.answeredAtMs = this.nowMs;
-    const answer = members
+    if (this.isLoginExclusive && !this.hasMajorityOfNodes(members)) this.claims = new SlotMap();
+    this.foreignNodes.delete(formatAddress(source));
+    this.respondedAtMs = this.nowMs;
+    const response = members
       .map(({ id, address, masterId, configEpoch, flags, slots }) =>
         [id, address?.host, address?.port, masterId, configEpoch, flags.has('fail'), ...slots].join(),
       )
       .sort()
       .join('\n');
     let hasChanged = false;
-    if (answer !== this.lastAnswer) {
-      this.lastAnswer = answer;
-      this.noteNodes(source, members);
-      this.claims.take(members, source);
+    if (response !== this.lastViewText) {
+      this.lastViewText = response;
+      this.updateNodes(source, members);
+      this.claims.merge(members, source);
       hasChanged = this.followClaims(this.claims.owners());
     }
-    const own = this.shardOfMaster(myself.id);
-    if (own !== undefined) {
-      own.hasLeft = false;
-      if (own.hasQuorum)
+    const sourceShard = this.shardOfMaster(myself.id);
+    if (sourceShard !== undefined) {
+      sourceShard.hasLeft = false;
+      if (sourceShard.hasQuorum)
         this.suspectedIds = members.flatMap(({ id, flags }) => (flags.has('fail?') ? id : []));
-      own.importing = [...myself.importing.keys()];
-      if ([...myself.migrating.keys()].some((slot) => !own.migrating.has(slot))) {
+      sourceShard.importing = [...myself.importing.keys()];
+      if ([...myself.migrating.keys()].some((slot) => !sourceShard.migrating.has(slot))) {
         this.openings++;
         hasChanged = true;
       }
-      own.migrating = myself.migrating;
+      sourceShard.migrating = myself.migrating;
     }
-    this.review(hasChanged);
+    this.reconcile(hasChanged);
   }
 
   /**
@@ -380,8 +382,8 @@ export class ShardMap {
     if (this.version > 0 || this.isLoginExclusive || reachesMajority(views)) return false;
     if (this.nowMs - (this.minoritySinceMs ??= this.nowMs) >= MINORITY_WAIT_MS) return false;
     this.problem = `${formatAddress(source)} does not reach most masters.`;
-    this.noteNodes(source, views);
-    for (const { view, address } of this.nodes.values()) if (isSuspected(view)) this.poll.ask(address);
+    this.updateNodes(source, views);
+    for (const { view, address } of this.nodes.values()) if (isSuspected(view)) this.poll.request(address);
     return true;
   }
 
@@ -390,12 +392,12 @@ export class ShardMap {
    * another cluster.
    */
   private isUsable(views: readonly NodeView[]): boolean {
-    if (this.version === 0 || this.hasMostNodes(views)) return true;
-    const isOwnCluster = this.isLoginExclusive || 2 * this.knownCountIn(views) >= views.length;
-    return isOwnCluster && this.nowMs - this.answeredAtMs >= SHRINKING_MS;
+    if (this.version === 0 || this.hasMajorityOfNodes(views)) return true;
+    const isSameCluster = this.isLoginExclusive || 2 * this.knownCountIn(views) >= views.length;
+    return isSameCluster && this.nowMs - this.respondedAtMs >= SHRUNK_VIEW_DELAY_MS;
   }
 
-  private hasMostNodes(views: readonly NodeView[]): boolean {
+  private hasMajorityOfNodes(views: readonly NodeView[]): boolean {
     return 2 * this.knownCountIn(views) >= this.nodes.size;
   }
 
@@ -408,23 +410,23 @@ export class ShardMap {
     // A node that is joining knows only a few others.
     if (views.every(({ id, slots }) => this.nodes.has(id) || slots.length === 0)) return;
     if (shard !== undefined) shard.hasLeft = myself.slots.length > 0;
-    this.review(false);
+    this.reconcile(false);
     const name = formatAddress(source);
-    const dueMs = this.strangers.get(name) ?? this.nowMs + MEETING_MS;
-    this.strangers.set(name, this.nowMs < dueMs ? dueMs : Infinity);
+    const dueMs = this.foreignNodes.get(name) ?? this.nowMs + FORMATION_GRACE_MS;
+    this.foreignNodes.set(name, this.nowMs < dueMs ? dueMs : Infinity);
     if (this.nowMs < dueMs) return;
     this.context.log.warning(
       `${name} belongs to another cluster, and gets no commands. If that cluster replaces the former one, restart the proxy.`,
     );
   }
 
-  private noteNodes(source: HostAndPort, views: readonly NodeView[]): void {
+  private updateNodes(source: HostAndPort, views: readonly NodeView[]): void {
     const nodes = new Map<string, ClusterNode>();
     for (const view of views) {
-      const own = view.flags.has('myself') ? source : null;
+      const sourceShard = view.flags.has('myself') ? source : null;
       const host =
         (this.context.settings.usesHostNames === true ? view.hostname : null) ?? view.address?.host ?? '';
-      const address = view.address === null ? own : this.toReachable({ ...view.address, host });
+      const address = view.address === null ? sourceShard : this.toReachable({ ...view.address, host });
       if (address !== null) nodes.set(view.id, { view, address });
     }
     this.nodes = nodes;
@@ -471,14 +473,14 @@ export class ShardMap {
     let hasNewServer = false;
     for (const [id, { view, address }] of nodes) {
       const home = shards.find(({ members }) => members.has(id));
-      const own = this.shardOfMaster(id);
+      const sourceShard = this.shardOfMaster(id);
       const followed = this.shardOfMaster(view.masterId ?? '');
       if (followed !== undefined) {
         home?.members.delete(id);
         followed.members.add(id);
       } else if (isMaster(id)) {
         const succeeds = home?.slotCount === 0 && !isMaster(home.masterId);
-        const shard = own ?? (succeeds ? home : undefined);
+        const shard = sourceShard ?? (succeeds ? home : undefined);
         if (shard?.slotCount === 0) hasNewServer = shard.setMaster(id, address) || hasNewServer;
         else if (shard === undefined && home === undefined) this.addShard(id, address);
       }
@@ -501,16 +503,17 @@ export class ShardMap {
     for (const { members } of this.shards) members.delete(id);
     const known = this.shardOfMaster(id);
     if (known !== undefined) return known;
-    const shard = new Shard(this.context, ++this.shardCount, id, address, () => this.onNews());
+    const shard = new Shard(this.context, ++this.shardCount, id, address, () => this.onShardChanged());
     this.shards.push(shard);
     return shard;
   }
 
-  private review(hasChanged: boolean): void {
+  private reconcile(hasChanged: boolean): void {
     if (this.timer === null) return;
-    let mustTell = hasChanged;
+    let mustNotify = hasChanged;
     const isQuorumAnywhere = this.shards.some(({ slotCount, hasQuorum }) => slotCount > 0 && hasQuorum);
-    for (const shard of this.shards) mustTell = shard.review(this.messageShard, isQuorumAnywhere) || mustTell;
+    for (const shard of this.shards)
+      mustNotify = shard.reconcile(this.messageShard, isQuorumAnywhere) || mustNotify;
     const isUnused = ({ isRetired, laneCount }: Shard): boolean => isRetired && laneCount === 0;
     for (const shard of this.shards.filter(isUnused)) shard.close();
     this.shards = this.shards.filter((shard) => !isUnused(shard));
@@ -520,8 +523,9 @@ export class ShardMap {
     const stays =
       publishShard !== null && (this.available.includes(publishShard) || this.isRecovering(publishShard));
     if (!stays) this.publishShard = this.messageShard;
-    if (mustTell || this.messageShard !== messageShard || this.publishShard !== publishShard) this.onChange();
-    for (const { answers, info } of this.shards) if (!answers) info.giveUp();
+    if (mustNotify || this.messageShard !== messageShard || this.publishShard !== publishShard)
+      this.onChange();
+    for (const { isResponsive, info } of this.shards) if (!isResponsive) info.giveUp();
   }
 
   /** Chooses the shard for subscriptions. It changes only when it must, because messages are lost while subscribers move. */

@@ -13,10 +13,10 @@ import { ShardInfo } from './shard-info.js';
  */
 const POLL_INTERVAL_MS = 250;
 /** A former master is watched this long, so that blocked commands can be interrupted there. */
-const ASIDE_MS = 2000;
+const FORMER_MASTER_WATCH_MS = 2000;
 /** A master without slots gets no successor. After the cluster has dropped it, it has this long to report which commands it has run. */
-const LAST_CHANCE_MS = 1000;
-const FIRST_ANSWER_MS = 500;
+const RETIREMENT_GRACE_MS = 1000;
+const FIRST_RESPONSE_MS = 500;
 
 export class Shard implements Route, ServerWatcher {
   readonly isReadOnly = false;
@@ -45,25 +45,25 @@ export class Shard implements Route, ServerWatcher {
   /** The shard's master has kept its id over a reset, and has slots in another cluster. */
   hasLeft = false;
   /** Whether the master guards scripts and scans by slot (`MasterCheck`). Without a master, the last one's value stays. */
-  knowsProxies = false;
+  supportsProxyFeatures = false;
   /** Whether the shard has a master that responds. */
-  answers = false;
+  isResponsive = false;
   /** Whether the shard gets commands that any shard could serve: its master responds, and it has its quorum unless no shard has. */
   isAvailable = false;
   /** Whether the shard keeps a message backlog, according to its last master; null before the first one. */
-  keepsMessages: boolean | null = null;
+  hasMessageBacklog: boolean | null = null;
   isDurable = false;
   /** When the shard became unavailable. */
   lostAtMs: number;
   /** The shard that receives the remaining commands when this one is gone. */
-  private heir: Shard | null = null;
+  private fallback: Shard | null = null;
   /** The last other node that was found at the master's address. */
-  private strangerId = '';
+  private unexpectedNodeId = '';
   private check: MasterCheck;
   private usable: WatchedServer | null = null;
   private lastUsed: WatchedServer | null = null;
   private pausedAtMs: number | null = null;
-  private readonly aside = new Map<WatchedServer, Timer>();
+  private readonly formerMasters = new Map<WatchedServer, Timer>();
 
   /**
    * @param number identifies the shard in connection ids
@@ -74,11 +74,11 @@ export class Shard implements Route, ServerWatcher {
     readonly number: number,
     public masterId: string,
     address: HostAndPort,
-    private readonly onNews: () => void,
+    private readonly onChange: () => void,
   ) {
     this.lostAtMs = context.platform.clock.monotonicMs();
     this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
-    this.check = new MasterCheck(this.server, onNews);
+    this.check = new MasterCheck(this.server, onChange);
   }
 
   get problem(): string {
@@ -94,34 +94,34 @@ export class Shard implements Route, ServerWatcher {
   }
 
   /** Whether polling can slow down. Each member of a cluster has a proxy, and many of those have no clients. */
-  get isResting(): boolean {
+  get isIdle(): boolean {
     return this.isAvailable && this.context.counters.clients === 0;
   }
 
   get isDormant(): boolean {
-    return this.isResting && this.context.settings.mayBeDormant === true;
+    return this.isIdle && this.context.settings.mayBeDormant === true;
   }
 
   /** The node that a new link must reach. */
   get expectedId(): string {
-    return (this.heir ?? this).masterId;
+    return (this.fallback ?? this).masterId;
   }
 
   /** Whether the proxy has just learned of the shard, and its master has had no time to respond. */
   get isNew(): boolean {
     return (
-      this.lastUsed === null && this.context.platform.clock.monotonicMs() - this.lostAtMs < FIRST_ANSWER_MS
+      this.lastUsed === null && this.context.platform.clock.monotonicMs() - this.lostAtMs < FIRST_RESPONSE_MS
     );
   }
 
   choose(): WatchedServer | null {
-    const { usable, answers } = this.heir ?? this;
+    const { usable, isResponsive } = this.fallback ?? this;
     // Another node may have taken a silent master's address, and only Vedette verifies the id on each link.
-    return answers || usable?.isVedette === true ? usable : null;
+    return isResponsive || usable?.isVedette === true ? usable : null;
   }
 
   verdictOn(server: WatchedServer): 'use' | 'leave' {
-    const shard = this.heir ?? this;
+    const shard = this.fallback ?? this;
     return server === shard.server && !shard.hasLeft && server.report?.role !== 'replica' ? 'use' : 'leave';
   }
 
@@ -132,8 +132,8 @@ export class Shard implements Route, ServerWatcher {
   onReport(server: WatchedServer): void {
     if (server !== this.server) return;
     if (server.report?.role === 'master') this.check.renew();
-    this.warnOfStranger();
-    if (this.hasMaster !== this.answers) this.onNews();
+    this.warnOfUnexpectedNode();
+    if (this.hasMaster !== this.isResponsive) this.onChange();
   }
 
   doubts(server: WatchedServer): boolean {
@@ -142,13 +142,13 @@ export class Shard implements Route, ServerWatcher {
 
   onDisconnected(server: WatchedServer): void {
     if (server !== this.server) return;
-    this.check = new MasterCheck(server, this.onNews);
-    if (this.usable !== null) this.onNews();
+    this.check = new MasterCheck(server, this.onChange);
+    if (this.usable !== null) this.onChange();
   }
 
   /** Returns true if the server has changed. */
   setMaster(id: string, address: HostAndPort): boolean {
-    const { context, server, aside } = this;
+    const { context, server, formerMasters } = this;
     if (id !== this.masterId) {
       this.members.add(this.masterId);
       this.hasLeft = false;
@@ -158,13 +158,13 @@ export class Shard implements Route, ServerWatcher {
     this.members.delete(id);
     if (sameAddress(server.address, address)) return false;
     const close = (): void => {
-      aside.delete(server);
+      formerMasters.delete(server);
       server.close();
     };
-    server.noteReplaced();
-    aside.set(server, context.platform.timers.after(ASIDE_MS, close));
+    server.onReplaced();
+    formerMasters.set(server, context.platform.timers.after(FORMER_MASTER_WATCH_MS, close));
     this.server = new WatchedServer(context, address, POLL_INTERVAL_MS, this);
-    this.check = new MasterCheck(this.server, this.onNews);
+    this.check = new MasterCheck(this.server, this.onChange);
     return true;
   }
 
@@ -173,34 +173,35 @@ export class Shard implements Route, ServerWatcher {
    * @param fallback another shard that has a master
    * @param isQuorumAnywhere whether any shard with slots has its quorum
    */
-  review(heir: Shard | null, isQuorumAnywhere: boolean): boolean {
+  reconcile(fallback: Shard | null, isQuorumAnywhere: boolean): boolean {
     const { server } = this;
     const nowMs = this.context.platform.clock.monotonicMs();
     const usable = this.hasMaster ? server : null;
-    const answers = usable !== null && !usable.isSilent;
-    const isAvailable = answers && (this.check.hasQuorum || (!isQuorumAnywhere && this.slotCount > 0));
+    const isResponsive = usable !== null && !usable.isSilent;
+    const isAvailable = isResponsive && (this.check.hasQuorum || (!isQuorumAnywhere && this.slotCount > 0));
     if (this.isAvailable && !isAvailable) this.lostAtMs = nowMs;
     const isGone =
       this.slotCount === 0 &&
       !isAvailable &&
-      (server.report?.role === 'replica' || (this.isRetired && nowMs - this.lostAtMs > LAST_CHANCE_MS));
-    const nextHeir = isGone ? (this.heir?.isAvailable === true ? this.heir : heir) : null;
-    const hasChanged = usable !== this.usable || isAvailable !== this.isAvailable || nextHeir !== this.heir;
-    if (usable !== this.usable && this.slotCount > 0) this.noteChange(usable, nowMs);
-    this.keepsMessages = usable?.isDurable ?? this.keepsMessages;
+      (server.report?.role === 'replica' || (this.isRetired && nowMs - this.lostAtMs > RETIREMENT_GRACE_MS));
+    const nextFallback = isGone ? (this.fallback?.isAvailable === true ? this.fallback : fallback) : null;
+    const hasChanged =
+      usable !== this.usable || isAvailable !== this.isAvailable || nextFallback !== this.fallback;
+    if (usable !== this.usable && this.slotCount > 0) this.recordChange(usable, nowMs);
+    this.hasMessageBacklog = usable?.isDurable ?? this.hasMessageBacklog;
     this.isDurable = usable?.isDurable ?? this.isDurable;
-    if (usable !== null) this.knowsProxies = this.check.knowsProxies;
+    if (usable !== null) this.supportsProxyFeatures = this.check.supportsProxyFeatures;
     this.usable = usable;
     this.lastUsed = usable ?? this.lastUsed;
-    this.answers = answers;
+    this.isResponsive = isResponsive;
     this.isAvailable = isAvailable;
-    this.heir = nextHeir;
+    this.fallback = nextFallback;
     return hasChanged;
   }
 
   close(): void {
     this.server.close();
-    for (const [server, timer] of this.aside) {
+    for (const [server, timer] of this.formerMasters) {
       timer.cancel();
       server.close();
     }
@@ -210,14 +211,14 @@ export class Shard implements Route, ServerWatcher {
     return this.server.report?.role === 'master' && this.check.nodeId === this.masterId && !this.hasLeft;
   }
 
-  private warnOfStranger(): void {
+  private warnOfUnexpectedNode(): void {
     const { nodeId } = this.check;
-    if (nodeId === null || nodeId === this.masterId || nodeId === this.strangerId) return;
-    this.strangerId = nodeId;
+    if (nodeId === null || nodeId === this.masterId || nodeId === this.unexpectedNodeId) return;
+    this.unexpectedNodeId = nodeId;
     this.context.log.warning(`The master of ${this.name} is not found. ${this.problem}`);
   }
 
-  private noteChange(usable: WatchedServer | null, nowMs: number): void {
+  private recordChange(usable: WatchedServer | null, nowMs: number): void {
     const { counters, log } = this.context;
     const { lastUsed } = this;
     if (usable === null) {

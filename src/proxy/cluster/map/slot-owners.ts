@@ -22,21 +22,21 @@ export class SlotOwners<Owner> {
   }
 
   /** @param onReassigned called with the former owner of each slot that gets a new one */
-  assign(first: number, last: number, owner: Owner, onTaken: (former: Owner | null) => void): void {
+  assign(first: number, last: number, owner: Owner, onReassigned: (former: Owner | null) => void): void {
     const { bySlot, byBlock } = this;
     for (let block = first >> BLOCK_BITS; block <= last >> BLOCK_BITS; block++) {
       if (byBlock[block] === owner) continue;
-      let isWhole = true;
+      let isUniform = true;
       for (let slot = block * BLOCK_SLOTS; slot < (block + 1) * BLOCK_SLOTS; slot++) {
         if (bySlot[slot] === owner) continue;
         if (slot < first || slot > last) {
-          isWhole = false;
+          isUniform = false;
         } else {
-          onTaken(bySlot[slot]);
+          onReassigned(bySlot[slot]);
           bySlot[slot] = owner;
         }
       }
-      byBlock[block] = isWhole ? owner : null;
+      byBlock[block] = isUniform ? owner : null;
     }
   }
 }

@@ -1,12 +1,12 @@
 /** The stream of messages from one shard to one subscriber. A feed outlives its lanes, because its position must not be lost. */
 import type { BytesSet } from '../../../base/resp/bytes-map.js';
-import { PROXY_PING } from '../../../base/resp/observers.js';
+import { PROXY_PING } from '../../../base/resp/well-known-names.js';
 import { Kind } from '../../commands/kinds.js';
 import type { ServerLink } from '../../links/server-link.js';
 import type { ConnectionState, SubscribeCommand } from '../../state/connection-state.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
-import { commandOf } from '../order/part.js';
+import { commandOf } from '../order/command-part.js';
 
 export type Subscriptions = ConnectionState['subscriptions'];
 
@@ -27,7 +27,7 @@ export class Feed {
   /** The shard's `lossCount` that the message order has already accounted for. */
   lossCount: number;
   /** The shard has been unavailable for so long that messages no longer wait for it. */
-  isLeft = false;
+  isAbandoned = false;
   /** The checkpoint after the shard's last loss of slots or publishers. */
   afterLoss: Checkpoint | null = null;
   /** The client has got the confirmation of a subscription that this shard may not have had in time. */
@@ -39,7 +39,7 @@ export class Feed {
   /** For each lane, its last checkpoint that was not reached before later messages of other shards were delivered. */
   private readonly overtaken = new Map<Lane, Checkpoint>();
   /** The last SESSION CHECKPOINT, unless it has failed. */
-  private asked: { readonly link: ServerLink; readonly number: number } | null = null;
+  private pendingCheckpoint: { readonly link: ServerLink; readonly number: number } | null = null;
 
   constructor(
     public lane: Lane,
@@ -79,8 +79,8 @@ export class Feed {
 
   /** Moves the feed to a new lane, which resumes with the subscriptions that the position refers to. */
   continueOn(lane: Lane): void {
-    const { place, subscriptions } = this.lane.state;
-    lane.state.place = place;
+    const { messagePosition, subscriptions } = this.lane.state;
+    lane.state.messagePosition = messagePosition;
     for (const family of FAMILIES)
       for (const name of subscriptions[family]) lane.state.subscriptions[family].add(name);
     this.lane = lane;
@@ -104,8 +104,8 @@ export class Feed {
     const { lane } = this;
     if (checkpoint.lane !== lane) return this.hasReached(this.first);
     return (
-      lane.answeredCount >= checkpoint.count ||
-      (lane.state.place?.confirmedCheckpoint ?? 0) >= checkpoint.number
+      lane.repliedCount >= checkpoint.count ||
+      (lane.state.messagePosition?.confirmedCheckpoint ?? 0) >= checkpoint.number
     );
   }
 
@@ -114,23 +114,29 @@ export class Feed {
    * stream.
    */
   bypassBlockedCommand(mark: string): void {
-    const { lane, asked } = this;
-    const { place } = lane.state;
-    if (place === null || place.confirmedCheckpoint >= place.lastCheckpoint || !lane.isBlocked) return;
-    const link = lane.upstream.usableLeg?.link;
-    const number = place.lastCheckpoint;
-    if (link === undefined || (asked?.link === link && asked.number === number)) return;
-    this.asked = { link, number };
-    link.server.ask(['SESSION', 'CHECKPOINT', String(link.clientId), mark, String(number)], (reply) => {
+    const { lane, pendingCheckpoint } = this;
+    const { messagePosition } = lane.state;
+    if (
+      messagePosition === null ||
+      messagePosition.confirmedCheckpoint >= messagePosition.lastCheckpoint ||
+      !lane.isBlocked
+    )
+      return;
+    const link = lane.upstream.usableLink?.link;
+    const number = messagePosition.lastCheckpoint;
+    if (link === undefined || (pendingCheckpoint?.link === link && pendingCheckpoint.number === number))
+      return;
+    this.pendingCheckpoint = { link, number };
+    link.server.request(['SESSION', 'CHECKPOINT', String(link.clientId), mark, String(number)], (reply) => {
       // The client's next tick retries.
-      if (reply !== 'OK') this.asked = null;
+      if (reply !== 'OK') this.pendingCheckpoint = null;
     });
   }
 
   private pointAtEnd(): Checkpoint {
     const { lane } = this;
-    const { place } = lane.state;
-    const number = place === null ? Infinity : ++place.lastCheckpoint;
+    const { messagePosition } = lane.state;
+    const number = messagePosition === null ? Infinity : ++messagePosition.lastCheckpoint;
     return { feed: this, lane, count: lane.isClosed ? Infinity : lane.commandCount, number };
   }
 

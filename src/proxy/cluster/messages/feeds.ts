@@ -7,7 +7,7 @@ import { keyOfEvent } from '../../../base/resp/event-channels.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
 import { elementsOf } from '../../framing/reply-scanner.js';
 import { missedMessages } from '../../messages/resubscription.js';
-import type { Routing } from '../commands/job.js';
+import type { RoutingContext } from '../commands/job.js';
 import { textIn } from '../commands/replies.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
@@ -24,9 +24,9 @@ interface Change {
 
 export class Feeds {
   private readonly feeds = new Map<Shard, Feed>();
-  private readonly order: MessageOrder;
+  private readonly messageOrder: MessageOrder;
   private change: Change | null = null;
-  private needsReview = false;
+  private needsReconciliation = false;
   /** Whether messages still wait for a feed. A shard that is down for long must not hold up the others. */
   private readonly isWorthWaiting = (feed: Feed): boolean => {
     const { shard } = feed;
@@ -37,10 +37,10 @@ export class Feeds {
   };
 
   constructor(
-    private readonly routing: Routing,
+    private readonly routing: RoutingContext,
     private readonly wanted: Subscriptions,
   ) {
-    this.order = new MessageOrder(routing.context, routing.replies);
+    this.messageOrder = new MessageOrder(routing.context, routing.replies);
   }
 
   get isChanging(): boolean {
@@ -51,7 +51,7 @@ export class Feeds {
    * Sends a change of the wanted subscriptions to all shards, and calls back when they have it.
    * @param done a lane that has it already
    */
-  spread(args: readonly string[], done: Lane | null, then: () => void): void {
+  broadcastChange(args: readonly string[], done: Lane | null, then: () => void): void {
     const isFirst = this.feeds.size === 0 && done !== null;
     for (const feed of this.feeds.values()) if (feed.lane !== done) feed.change(args);
     if (isFirst) this.addFeeds();
@@ -60,62 +60,65 @@ export class Feeds {
   }
 
   /** Called when the map has changed, when a lane has ended, and each second. */
-  review(): void {
-    this.needsReview = true;
+  reconcile(): void {
+    this.needsReconciliation = true;
     for (const feed of this.feeds.values()) {
       // Publishers leave a shard that is down for long, as they leave one that has lost their slot.
-      const isLeft = !this.isWorthWaiting(feed);
-      if (feed.lossCount !== feed.shard.lossCount || (isLeft && !feed.isLeft && feed.shard.slotCount > 0))
-        this.order.waitFor((feed.afterLoss = feed.checkpoint()));
+      const isAbandoned = !this.isWorthWaiting(feed);
+      if (
+        feed.lossCount !== feed.shard.lossCount ||
+        (isAbandoned && !feed.isAbandoned && feed.shard.slotCount > 0)
+      )
+        this.messageOrder.waitFor((feed.afterLoss = feed.checkpoint()));
       feed.lossCount = feed.shard.lossCount;
-      feed.isLeft = isLeft;
+      feed.isAbandoned = isAbandoned;
     }
   }
 
   /** Called before the client's commands are sent. */
   advance(): void {
-    if (this.needsReview) this.reviewFeeds();
+    if (this.needsReconciliation) this.reconcileFeeds();
     if (this.routing.isClosed) return;
-    const { change, feeds, order } = this;
+    const { change, feeds, messageOrder } = this;
     for (const feed of feeds.values()) feed.bypassBlockedCommand(this.routing.map.mark);
-    const unordered = order.advance(this.isWorthWaiting);
+    const unordered = messageOrder.advance(this.isWorthWaiting);
     if (unordered !== null)
       return this.fail(unordered, 'and another one have sent some whose order is unknown');
     if (change === null) return;
     for (const feed of feeds.values()) if (!feed.hasReached(feed.latest) && this.isWorthWaiting(feed)) return;
-    if (!change.adds && order.holdsAnyOf((change.heldCount ??= order.heldCount))) return;
+    if (!change.adds && messageOrder.holdsAnyOf((change.heldCount ??= messageOrder.heldCount))) return;
     this.change = null;
     for (const feed of feeds.values())
       feed.isLate ||= change.adds && !feed.hasReached(feed.latest) && feed.shard.slotCount > 0;
     if (Object.values(this.wanted).every(({ size }) => size === 0)) this.clear();
-    else this.reviewFeeds();
+    else this.reconcileFeeds();
     if (!this.routing.isClosed) change.then();
   }
 
   /** Handles a message from a shard's backlog. */
   onMessage(lane: Lane, message: Buffer): void {
-    const { routing, order } = this;
+    const { routing, messageOrder } = this;
     const feed = this.feeds.get(lane.shard);
-    const { place } = lane.state;
-    if (feed === undefined || place === null) return routing.replies.message(message);
+    const { messagePosition } = lane.state;
+    if (feed === undefined || messagePosition === null) return routing.replies.message(message);
     if (feed.isLate) return this.fail(feed, 'was away when the client subscribed');
     if (feed.isOvertaken) return this.fail(feed, 'has sent older ones too late');
     const subject = subjectOf(message);
-    if (subject === null) return order.add(feed, message);
+    if (subject === null) return messageOrder.add(feed, message);
     const owner = routing.map.owners.of(typeof subject === 'number' ? subject : keySlot(subject));
     // The source of a move serves the slot until it learns of the end.
-    const mayFollowOthers = place.takeNewRank() || (owner !== null && owner !== feed.shard);
+    const mayFollowOthers = messagePosition.takeNewRank() || (owner !== null && owner !== feed.shard);
     const others = mayFollowOthers ? [...this.feeds.values()].filter((other) => other !== feed) : [];
-    order.add(feed, message, {
+    messageOrder.add(feed, message, {
       subject,
-      rank: place.rank,
+      rank: messagePosition.rank,
       checkpoints: others.map((other) => other.checkpoint()),
     });
   }
 
   /** Called when the client has no subscriptions left. */
   clear(): void {
-    this.order.advance(() => false);
+    this.messageOrder.advance(() => false);
     // A lane that resumed its feed would request messages that nobody wants.
     for (const feed of this.feeds.values())
       if (!feed.hasReached(feed.latest)) this.routing.lanes.close(feed.lane);
@@ -128,7 +131,7 @@ export class Feeds {
       .filter(
         (shard) =>
           !this.feeds.has(shard) &&
-          (shard.slotCount > 0 || (shard.isAvailable && shard.keepsMessages === true)),
+          (shard.slotCount > 0 || (shard.isAvailable && shard.hasMessageBacklog === true)),
       )
       .map((shard) => {
         const feed = new Feed(lanes.find(shard) ?? lanes.open(shard), this.wanted);
@@ -137,18 +140,18 @@ export class Feeds {
       });
   }
 
-  private reviewFeeds(): void {
-    this.needsReview = false;
+  private reconcileFeeds(): void {
+    this.needsReconciliation = false;
     if (this.feeds.size === 0) return;
     for (const feed of this.addFeeds()) feed.isLate = feed.shard.slotCount > 0;
     for (const feed of this.feeds.values()) {
-      const problem = this.reviewFeed(feed);
+      const problem = this.reconcileFeed(feed);
       if (problem !== null) return this.fail(feed, problem);
     }
   }
 
   /** Returns the reason if the client may miss messages of the shard. */
-  private reviewFeed(feed: Feed): string | null {
+  private reconcileFeed(feed: Feed): string | null {
     const { lanes, context } = this.routing;
     const { shard, lane, afterLoss } = feed;
     const nowMs = context.platform.clock.monotonicMs();
@@ -160,10 +163,11 @@ export class Feeds {
     ) {
       this.feeds.delete(shard);
       lanes.close(lane);
-      const hasAll = afterLoss === null || feed.hasReached(afterLoss) || lane.state.place?.hasEnded === true;
+      const hasAll =
+        afterLoss === null || feed.hasReached(afterLoss) || lane.state.messagePosition?.hasEnded === true;
       return hasAll ? null : 'has left the cluster';
     }
-    if (isAway && lane.state.place?.isKnown === true)
+    if (isAway && lane.state.messagePosition?.isKnown === true)
       return `has had no master for ${context.settings.maxWaitMs} ms`;
     if (feed.isLate && shard.isAvailable) return 'was away when the client subscribed';
     if (lane.isClosed) {
@@ -173,7 +177,7 @@ export class Feeds {
       feed.continueOn(lanes.open(shard));
     } else if (!feed.isLate && this.change === null && lane.isEmpty) {
       if (!feed.isComplete) return 'has refused a subscription';
-      if (lane.state.place?.isKnown !== true) return 'keeps none';
+      if (lane.state.messagePosition?.isKnown !== true) return 'keeps none';
     }
     return null;
   }

@@ -7,7 +7,7 @@
  * waits for all other feeds when its node has a new epoch, has gained slots or imports this one, or when the map has another owner.
  */
 import { exceedsLimits, type ProxyContext } from '../../context.js';
-import type { Rank } from '../../messages/message-place.js';
+import type { Rank } from '../../messages/message-position.js';
 import { Fifo } from '../order/fifo.js';
 import type { ReplyOrder } from '../order/reply-order.js';
 import type { Checkpoint, Feed } from './feed.js';

@@ -13,7 +13,7 @@ import { hasOpenEnd } from '../../commands/stream-ends.js';
 import { withRemainingTimeout } from '../../commands/timeouts.js';
 import type { ProxyContext } from '../../context.js';
 import { argumentsOf } from '../../framing/command-scanner.js';
-import { errorReply, noMaster, STREAM_END_LOST } from '../../own-replies.js';
+import { errorReply, noMaster, STREAM_END_LOST } from '../../proxy-replies.js';
 import type { CommandQueue } from '../../state/command-queue.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Lanes } from '../lanes/lanes.js';
@@ -21,14 +21,14 @@ import { digestIn, loadScript } from '../lanes/scripts.js';
 import type { ShardMap } from '../map/shard-map.js';
 import type { Shard } from '../map/shard.js';
 import { Fifo } from './fifo.js';
-import { ANY_SHARD, commandOf, Company, MESSAGE_SHARD, type Part } from './part.js';
+import { ANY_SHARD, commandOf, ConcurrencyClass, MESSAGE_SHARD, type Part } from './command-part.js';
 import { expiredReply, type Redirection } from './redirections.js';
 import type { ReplyOrder } from './reply-order.js';
 
 /** How many attempts follow a redirection immediately, and the maximum delay before later ones. */
 const QUICK_ATTEMPTS = 3;
-export const LONGEST_DELAY_MS = 50;
-const LEAST_BLOCKED_MS = 500;
+export const MAX_DELAY_MS = 50;
+const MIN_BLOCKED_MS = 500;
 const AVOIDED_MS = 1000;
 /** ASKING applies to the next command, as CLIENT CACHING does, so it has the same kind and the proxy puts nothing between them. */
 const ASKING = commandOf(['ASKING'], Kind.Caching);
@@ -43,17 +43,17 @@ export class Dispatcher {
    */
   private window: number;
   /** The concurrency class of the parts in flight, the map version that routed them, and the message shard that they used. */
-  private company = Company.None;
+  private concurrencyClass = ConcurrencyClass.None;
   private version = 0;
   private messageShard: Shard | null = null;
   /** The number of consecutive redirections, and when the first came or the wait for a shard began. */
   private attempts = 0;
-  private troubleSinceMs: number | null = null;
+  private retryingSinceMs: number | null = null;
   private mustOpenFences = false;
-  private mustRest = false;
+  private mustBackOff = false;
   /** When the last blocking command was sent. */
   private sentAtMs = 0;
-  private rest: Timer | null = null;
+  private backoff: Timer | null = null;
 
   /**
    * @param spread chooses among the shards when any will do
@@ -87,10 +87,10 @@ export class Dispatcher {
 
   /** Whether the client waits for something that may never come: an element, or a shard. */
   get isBlocked(): boolean {
-    if (this.rest !== null && this.attempts === 0) return true;
+    if (this.backoff !== null && this.attempts === 0) return true;
     return this.lanes.all.some(
       ({ isEmpty, upstream }) =>
-        !isEmpty && (upstream.hasNoServer || (upstream.leg?.sender.blockedKind ?? null) !== null),
+        !isEmpty && (upstream.hasNoServer || (upstream.activeLink?.sender.blockedKind ?? null) !== null),
     );
   }
 
@@ -104,16 +104,16 @@ export class Dispatcher {
     const { waiting } = this;
     if (this.redirected.length > 0) {
       if (this.inFlight > 0) return;
-      this.takeBack();
+      this.requeue();
     }
-    while (waiting.length > 0 && this.rest === null && this.trySend(waiting.at(0))) waiting.shift();
+    while (waiting.length > 0 && this.backoff === null && this.trySend(waiting.at(0))) waiting.shift();
   }
 
   /** Called when a part has received its replies. */
-  onAnswered(): void {
+  onReplied(): void {
     this.inFlight--;
     if (this.window < this.context.knobs.proxyClusterWindow) this.window++;
-    if (this.redirected.length === 0) this.endTrouble();
+    if (this.redirected.length === 0) this.resetRetries();
   }
 
   onRedirected(part: Part, lane: Lane, redirection: Redirection): void {
@@ -122,44 +122,45 @@ export class Dispatcher {
     const source = lane.shard;
     this.inFlight--;
     this.mustOpenFences = true;
-    if (part.shard !== null) return this.answer(part, errorReply(text));
+    if (part.shard !== null) return this.replyWithError(part, errorReply(text));
     if (part.replacement !== null && hasOpenEnd(argumentsOf(part.replacement)))
-      return this.answer(part, STREAM_END_LOST);
+      return this.replyWithError(part, STREAM_END_LOST);
     // A command that has been blocked since the last redirection has not waited for a shard.
-    if (part.blockedAtMs !== null && this.nowMs - this.sentAtMs > LEAST_BLOCKED_MS) this.endTrouble();
+    if (part.blockedAtMs !== null && this.nowMs - this.sentAtMs > MIN_BLOCKED_MS) this.resetRetries();
     if (kind !== 'fenced' && this.hasExpired())
-      return this.expire(part, expiredReply(redirection, part.wasAsked, this.context.settings.maxWaitMs));
+      return this.expire(part, expiredReply(redirection, part.usedAsking, this.context.settings.maxWaitMs));
     this.redirected.push(part);
     if (kind === 'fenced') return;
     this.window = 1;
     if (this.redirected.length === 1) this.attempts++;
     if (address === null) {
-      this.mustRest = true;
+      this.mustBackOff = true;
       return;
     }
     part.slot = slot;
     if (kind === 'ask') part.importer = map.importerOf(source, slot, address);
-    const knowsWay = part.importer !== null || map.owners.of(slot) !== source;
+    const knowsRoute = part.importer !== null || map.owners.of(slot) !== source;
     const isRepeated = this.attempts > QUICK_ATTEMPTS;
-    if (!knowsWay || isRepeated) map.noteRedirection(source, address);
-    this.mustRest ||= !knowsWay || isRepeated;
+    if (!knowsRoute || isRepeated) map.onRedirection(source, address);
+    this.mustBackOff ||= !knowsRoute || isRepeated;
   }
 
   /** Called when the map has changed. Closes lanes to failed shards if no part has to wait for them. */
-  review(): void {
-    this.rest?.cancel();
-    this.rest = null;
+  reconcile(): void {
+    this.backoff?.cancel();
+    this.backoff = null;
     for (const lane of this.lanes.all) {
       const { shard } = lane;
       if ((shard.isAvailable && !shard.isRetired) || shard.isNew) continue;
       const parts = lane.partsInFlight;
       const { owners, messageShard } = this.map;
       const { hasRunNothing, hasSentNothing } = lane;
-      const hasOtherWay = ({ slot, wasAsked }: Part): boolean =>
+      const hasOtherRoute = ({ slot, usedAsking }: Part): boolean =>
         slot < 0
           ? hasRunNothing && messageShard !== null
-          : hasSentNothing && !wasAsked && owners.of(slot) !== shard;
-      const mayLeave = (part: Part): boolean => part.isMovable || (part.shard === null && hasOtherWay(part));
+          : hasSentNothing && !usedAsking && owners.of(slot) !== shard;
+      const mayLeave = (part: Part): boolean =>
+        part.isMovable || (part.shard === null && hasOtherRoute(part));
       if (parts.length === 0 ? shard.slotCount === 0 : parts.every(mayLeave)) this.leave(lane);
     }
   }
@@ -172,7 +173,7 @@ export class Dispatcher {
   }
 
   /** Requeues a part that a busy shard has refused. Returns false if no other shard can serve it. */
-  evades(part: Part, lane: Lane): boolean {
+  reroutes(part: Part, lane: Lane): boolean {
     if (!fitsAnyShard(part) || !this.avoid(lane.shard)) return false;
     this.inFlight--;
     this.redirected.push(part);
@@ -180,7 +181,7 @@ export class Dispatcher {
   }
 
   close(): void {
-    this.rest?.cancel();
+    this.backoff?.cancel();
     this.waiting.takeAll();
     this.redirected = [];
   }
@@ -198,22 +199,22 @@ export class Dispatcher {
     this.inFlight -= parts.length;
     for (const part of parts) {
       if (part.shard === null) this.redirected.push(part);
-      else part.errand?.onReplies([], null);
+      else part.subrequest?.onReplies([], null);
     }
   }
 
-  private takeBack(): void {
+  private requeue(): void {
     const { waiting } = this;
     const parts = this.redirected.sort((a, b) => a.sequence - b.sequence).concat(waiting.takeAll());
     this.redirected = [];
     for (const part of parts) waiting.push(part);
-    if (this.mustRest) this.restFor(Math.min(LONGEST_DELAY_MS, 2 ** (this.attempts - 1)));
-    this.mustRest = false;
+    if (this.mustBackOff) this.backOffFor(Math.min(MAX_DELAY_MS, 2 ** (this.attempts - 1)));
+    this.mustBackOff = false;
   }
 
-  private restFor(delayMs: number): void {
-    this.rest = this.context.platform.timers.after(delayMs, () => {
-      this.rest = null;
+  private backOffFor(delayMs: number): void {
+    this.backoff = this.context.platform.timers.after(delayMs, () => {
+      this.backoff = null;
       this.advance();
     });
   }
@@ -222,10 +223,14 @@ export class Dispatcher {
   private trySend(part: Part): boolean {
     const { map, lanes } = this;
     // A part for an importing node is sent alone, because later commands would go to the owner, which would not know if it was refused.
-    const company = part.importer === null ? part.company : Company.None;
+    const concurrencyClass = part.importer === null ? part.concurrencyClass : ConcurrencyClass.None;
     if (this.inFlight === 0) {
-      this.begin(company);
-    } else if (company !== this.company || company === Company.None || this.version !== map.version) {
+      this.begin(concurrencyClass);
+    } else if (
+      concurrencyClass !== this.concurrencyClass ||
+      concurrencyClass === ConcurrencyClass.None ||
+      this.version !== map.version
+    ) {
       return false;
     } else if (this.mustOpenFences || (this.inFlight >= this.window && part.shard === null)) {
       return false;
@@ -234,7 +239,7 @@ export class Dispatcher {
     const shard = part.shard ?? part.importer ?? (slot >= 0 ? map.owners.of(slot) : this.shardFor(slot));
     if (shard === null) return this.waitForShard(part);
     if (part.isMovable && part.shard !== null && !shard.isAvailable && !shard.isNew) {
-      part.errand?.onReplies([], null);
+      part.subrequest?.onReplies([], null);
       return true;
     }
     const lane = lanes.find(shard) ?? lanes.open(shard);
@@ -248,8 +253,8 @@ export class Dispatcher {
     return true;
   }
 
-  private begin(company: Company): void {
-    this.company = company;
+  private begin(concurrencyClass: ConcurrencyClass): void {
+    this.concurrencyClass = concurrencyClass;
     this.version = this.map.version;
     this.messageShard = null;
     if (!this.mustOpenFences) return;
@@ -274,13 +279,13 @@ export class Dispatcher {
   /** Writes a part to a lane. Returns false if it calls a script that an earlier part may still be loading. */
   private write(part: Part, lane: Lane): boolean {
     const { queue } = this;
-    const { errand, number } = part;
-    if (errand !== null) {
-      for (const { bytes } of errand.commands)
+    const { subrequest, number } = part;
+    if (subrequest !== null) {
+      for (const { bytes } of subrequest.commands)
         if (!this.provideScript(lane, bytes, 0, bytes.length)) return false;
-      this.ask(part, lane);
-      for (const command of errand.commands) {
-        noteWrite(lane, command.kind);
+      this.sendAsking(part, lane);
+      for (const command of subrequest.commands) {
+        recordWrite(lane, command.kind);
         lane.sendCommand(part, command);
       }
       return true;
@@ -290,9 +295,9 @@ export class Dispatcher {
     const start = queue.offsetOf(number);
     const end = queue.offsetOf(number + 1);
     if (part.callsScript && !this.provideScript(lane, buffer, start, end)) return false;
-    if (part.importer !== null) this.ask(part, lane);
-    noteWrite(lane, kind);
-    if (isBlocking(kind)) lane.sendCommand(part, { bytes: this.withRestOfTimeout(part), kind });
+    if (part.importer !== null) this.sendAsking(part, lane);
+    recordWrite(lane, kind);
+    if (isBlocking(kind)) lane.sendCommand(part, { bytes: this.withRemainingTimeoutOf(part), kind });
     else lane.send(part, buffer, start, end, kind);
     return true;
   }
@@ -302,13 +307,13 @@ export class Dispatcher {
     return digest === null || loadScript(this.context, lane, digest) || this.inFlight === 0;
   }
 
-  private ask(part: Part, lane: Lane): void {
+  private sendAsking(part: Part, lane: Lane): void {
     if (part.importer !== null) lane.sendCommand(null, ASKING);
-    part.wasAsked = part.importer !== null;
+    part.usedAsking = part.importer !== null;
     part.importer = null;
   }
 
-  private withRestOfTimeout(part: Part): Buffer {
+  private withRemainingTimeoutOf(part: Part): Buffer {
     const nowMs = (this.sentAtMs = this.nowMs);
     const command = part.replacement ?? this.queue.bytesOf(part.number);
     if (part.blockedAtMs !== null)
@@ -321,7 +326,7 @@ export class Dispatcher {
   private waitForShard(part: Part): boolean {
     const { map } = this;
     if (!this.hasExpired()) {
-      this.restFor(LONGEST_DELAY_MS);
+      this.backOffFor(MAX_DELAY_MS);
       return false;
     }
     const hasShards = part.slot === ANY_SHARD || part.slot === MESSAGE_SHARD;
@@ -332,29 +337,29 @@ export class Dispatcher {
 
   private hasExpired(): boolean {
     const { nowMs } = this;
-    return nowMs - (this.troubleSinceMs ??= nowMs) >= this.context.settings.maxWaitMs;
+    return nowMs - (this.retryingSinceMs ??= nowMs) >= this.context.settings.maxWaitMs;
   }
 
   private expire(part: Part, error: Buffer): void {
     this.context.counters.expiredCommands++;
-    this.answer(part, error);
+    this.replyWithError(part, error);
     // The commands that have waited behind the expired part fail with it. Later ones get a new timeout.
-    if (this.queue.sent === this.queue.tail && this.waiting.length <= 1) this.endTrouble();
+    if (this.queue.sent === this.queue.tail && this.waiting.length <= 1) this.resetRetries();
   }
 
-  private endTrouble(): void {
+  private resetRetries(): void {
     this.attempts = 0;
-    this.troubleSinceMs = null;
+    this.retryingSinceMs = null;
   }
 
   private get nowMs(): number {
     return this.context.platform.clock.monotonicMs();
   }
 
-  private answer({ errand, number }: Part, error: Buffer): void {
-    if (errand === null) return this.replies.reply(number, error);
-    errand.onReplies(
-      errand.commands.map(() => error),
+  private replyWithError({ subrequest, number }: Part, error: Buffer): void {
+    if (subrequest === null) return this.replies.reply(number, error);
+    subrequest.onReplies(
+      subrequest.commands.map(() => error),
       null,
     );
   }
@@ -364,7 +369,7 @@ function fitsAnyShard({ slot, shard, isMovable }: Part): boolean {
   return slot === ANY_SHARD && shard === null && isMovable;
 }
 
-function noteWrite(lane: Lane, kind: Kind): void {
+function recordWrite(lane: Lane, kind: Kind): void {
   if (kind === Kind.Read || effectOf(kind) !== Effect.Data) return;
   lane.lossCountAtWrite ??= lane.shard.lossCount;
   lane.confirmedCounts = null;

@@ -1,11 +1,11 @@
 /** The replies of a client that wait for an earlier one. Most replies of a pipeline do, so they share one buffer and need no objects. */
-import { allocateBytes, copyBytes, NO_BYTES } from '../../../base/resp/byte-ranges.js';
+import { allocateBytes, copyBytes, NO_BYTES } from '../../../base/resp/buffer-operations.js';
 import type { MemoryAccount } from '../../framing/byte-queue.js';
 
 const FIRST_CAPACITY_BYTES = 4096;
-const FIRST_PLACES = 16;
+const INITIAL_RING_SIZE = 16;
 const ABSENT = -1;
-const NO_PLACES: number[] = [];
+const EMPTY_RING: number[] = [];
 
 export class EarlyReplies {
   sizeBytes = 0;
@@ -17,8 +17,8 @@ export class EarlyReplies {
   private usedBytes = 0;
   private capacityBytes = 0;
   /** Ring buffers of each reply's start and length, indexed by the low bits of its command's number. */
-  private starts = NO_PLACES;
-  private lengths = NO_PLACES;
+  private starts = EMPTY_RING;
+  private lengths = EMPTY_RING;
   private mask = -1;
 
   constructor(private readonly memory: MemoryAccount) {}
@@ -42,12 +42,12 @@ export class EarlyReplies {
 
   /** Returns false if the reply has not arrived. */
   take(number: number): boolean {
-    const place = number & this.mask;
-    if (this.count === 0 || this.lengths[place] === ABSENT) return false;
-    this.start = this.starts[place];
-    this.end = this.start + this.lengths[place];
-    this.sizeBytes -= this.lengths[place];
-    this.lengths[place] = ABSENT;
+    const index = number & this.mask;
+    if (this.count === 0 || this.lengths[index] === ABSENT) return false;
+    this.start = this.starts[index];
+    this.end = this.start + this.lengths[index];
+    this.sizeBytes -= this.lengths[index];
+    this.lengths[index] = ABSENT;
     this.count--;
     return true;
   }
@@ -64,17 +64,17 @@ export class EarlyReplies {
 
   free(): void {
     this.use(NO_BYTES);
-    this.starts = this.lengths = NO_PLACES;
+    this.starts = this.lengths = EMPTY_RING;
     this.mask = -1;
     this.count = this.sizeBytes = 0;
   }
 
   private growRings(head: number): void {
     const { starts, lengths, mask } = this;
-    const places = Math.max(FIRST_PLACES, 2 * starts.length);
-    this.starts = new Array<number>(places).fill(0);
-    this.lengths = new Array<number>(places).fill(ABSENT);
-    this.mask = places - 1;
+    const ringSize = Math.max(INITIAL_RING_SIZE, 2 * starts.length);
+    this.starts = new Array<number>(ringSize).fill(0);
+    this.lengths = new Array<number>(ringSize).fill(ABSENT);
+    this.mask = ringSize - 1;
     for (let number = head; number <= head + mask; number++) {
       this.starts[number & this.mask] = starts[number & mask];
       this.lengths[number & this.mask] = lengths[number & mask];
@@ -88,11 +88,11 @@ export class EarlyReplies {
     this.use(
       allocateBytes(Math.max(FIRST_CAPACITY_BYTES, 2 * (this.sizeBytes + starts.length)) + addedBytes),
     );
-    for (let place = 0; place < starts.length; place++) {
-      if (lengths[place] === ABSENT) continue;
-      copyBytes(buffer, starts[place], this.buffer, this.usedBytes, lengths[place]);
-      starts[place] = this.usedBytes;
-      this.usedBytes += lengths[place];
+    for (let index = 0; index < starts.length; index++) {
+      if (lengths[index] === ABSENT) continue;
+      copyBytes(buffer, starts[index], this.buffer, this.usedBytes, lengths[index]);
+      starts[index] = this.usedBytes;
+      this.usedBytes += lengths[index];
     }
   }
 

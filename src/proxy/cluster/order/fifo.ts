@@ -1,4 +1,4 @@
-const LEAST_COMPACTED = 1024;
+const MIN_COMPACTED = 1024;
 
 /** A queue whose `shift` takes constant time. */
 export class Fifo<Item> {
@@ -26,7 +26,7 @@ export class Fifo<Item> {
   shift(): Item {
     const item = this.items[this.start] as Item;
     this.items[this.start++] = undefined;
-    if (this.start >= LEAST_COMPACTED && this.start >= this.length) {
+    if (this.start >= MIN_COMPACTED && this.start >= this.length) {
       this.items = this.items.slice(this.start, this.end);
       this.end -= this.start;
       this.start = 0;

@@ -1,7 +1,7 @@
 /** Recognises the errors with which a node says that it has not run a command, and that another node or a later attempt may. Pure. */
 import type { HostAndPort } from '../../../client/address.js';
 import { beginningOf } from '../../framing/reply-scanner.js';
-import { errorReply, noMaster } from '../../own-replies.js';
+import { errorReply, noMaster } from '../../proxy-replies.js';
 
 export interface Redirection {
   /** `fenced`: the command was only refused because of an earlier one. */
@@ -41,9 +41,9 @@ export function redirectionIn(reply: Buffer, mark: string): Redirection | null {
  * The error for a command that the nodes have redirected for too long.
  * @param usedAsking whether the last attempt had ASKING
  */
-export function expiredReply({ kind, text }: Redirection, wasAsked: boolean, waitedMs: number): Buffer {
+export function expiredReply({ kind, text }: Redirection, usedAsking: boolean, waitedMs: number): Buffer {
   const isTorn = text.startsWith('TRYAGAIN ');
-  if (!isTorn && kind !== 'ask' && !wasAsked) return noMaster(`within ${waitedMs} ms`, `${text}.`);
+  if (!isTorn && kind !== 'ask' && !usedAsking) return noMaster(`within ${waitedMs} ms`, `${text}.`);
   const advice = isTorn
     ? 'It must wait while only some of its keys have moved. If the move has stopped, run vedette-cli --cluster fix.'
     : "The user needs the right to 'asking', and the target must import the slot.";

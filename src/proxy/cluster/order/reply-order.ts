@@ -33,7 +33,7 @@ export class ReplyOrder {
    * Messages wait for the reply to this command. An invalidation must not overtake the reply that it invalidates, nor a message the
    * confirmation of its channel.
    */
-  private lastPromised = -1;
+  private messageBarrier = -1;
   /** The replies to the commands before this number are written together. */
   private pipelineEnd = 0;
   /**
@@ -81,21 +81,21 @@ export class ReplyOrder {
   }
 
   message(bytes: Buffer): void {
-    if (this.lastPromised < this.queue.head) return this.output.add(bytes);
-    this.messages.push({ after: this.lastPromised, bytes: Buffer.from(bytes) });
+    if (this.messageBarrier < this.queue.head) return this.output.add(bytes);
+    this.messages.push({ after: this.messageBarrier, bytes: Buffer.from(bytes) });
     this.count(bytes.length);
   }
 
   /** The messages from now on follow the reply to this command. */
   holdMessagesFor(number: number): void {
-    this.lastPromised = Math.max(this.lastPromised, number);
+    this.messageBarrier = Math.max(this.messageBarrier, number);
   }
 
   /**
    * Marks the queued commands as one pipeline, whose replies are written together as one server would. A write costs more than routing
    * them.
    */
-  notePipeline(): void {
+  markPipeline(): void {
     this.pipelineEnd = this.queue.tail;
   }
 

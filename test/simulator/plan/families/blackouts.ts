@@ -3,7 +3,7 @@
  * step that changes the files of an AOF, which the family provokes.
  */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import { ACTIVE_MASTER, DECIDERS, FOR_GOOD, REPLICAS, type Fault } from '../../faults/fault.js';
+import { ACTIVE_MASTER, DECIDERS, PERMANENT, REPLICAS, type Fault } from '../../faults/fault.js';
 import type { LogStep } from '../../run/log-steps.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import type { AnyPlan, Plan, ServedPlan } from '../plan.js';
@@ -53,7 +53,7 @@ export const servedBlackouts: Family<ServedPlan> = {
     } as const;
     const forMs = between(random, 20, 500);
     const faults: Fault[] = [...causes, { ...common, targets: returning, forMs }];
-    if (absent.length > 0) faults.push({ ...common, targets: absent, forMs: FOR_GOOD });
+    if (absent.length > 0) faults.push({ ...common, targets: absent, forMs: PERMANENT });
     // A second blackout hits the servers while they complete their AOFs.
     if (random.chance(0.3))
       faults.push({ ...common, ...drawAim(random, plan, 'start'), targets: returning, forMs });

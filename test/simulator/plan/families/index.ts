@@ -17,15 +17,15 @@ import { layoutChanges } from './layout-changes.js';
 import { longAbsences, quickRestarts, reusedAddresses } from './lost-history.js';
 import { lostReplies } from './lost-replies.js';
 import { manyMasters } from './many-masters.js';
-import { nameOutages } from './names.js';
+import { nameOutages } from './dns-outages.js';
 import { oldAge } from './old-age.js';
-import { partialCuts, trials } from './partial-cuts.js';
+import { partialPartitions, trials } from './partial-partitions.js';
 import { proxy } from './proxy.js';
 import { resharding } from './resharding.js';
 import { rewinds } from './rewinds.js';
-import { defaultTimes, MACHINE_FAMILIES, SERVED_FAMILIES } from './served.js';
+import { defaultTimes, MACHINE_FAMILIES, SERVED_FAMILIES } from './serve-families.js';
 import { modeChanges, settings } from './settings.js';
-import { handOvers, shutdowns, snapshotRaces } from './shutdowns.js';
+import { switchovers, shutdowns, snapshotRaces } from './shutdowns.js';
 import { hangingDisks, outages } from './outages.js';
 import { shardElections } from './shard-elections.js';
 
@@ -33,14 +33,14 @@ export const FAMILIES: readonly Family[] = [
   resharding,
   shutdowns,
   snapshotRaces,
-  handOvers,
+  switchovers,
   failedLoads,
   settings,
   modeChanges,
   relocations,
   sharedAddresses,
   durableDisks,
-  partialCuts,
+  partialPartitions,
   trials,
   emptyStarts,
   manyMasters,

@@ -69,10 +69,10 @@ export const knobs = {
     const shrunk: PlannedKnobs = {};
     for (const name of Object.keys(RANGES) as KnobName[]) {
       // Each knob has its own random numbers, so a new one does not change the others.
-      const own = new SeededRandom(`${plan.kind}/${plan.seed}/knobs/${name}`);
-      const [least, most] = RANGES[name];
-      if (own.chance(name === RARE_KNOB ? share / 5 : share))
-        shrunk[name] = betweenOnLogScale(own, least, most);
+      const knobRandom = new SeededRandom(`${plan.kind}/${plan.seed}/knobs/${name}`);
+      const [min, max] = RANGES[name];
+      if (knobRandom.chance(name === RARE_KNOB ? share / 5 : share))
+        shrunk[name] = betweenOnLogScale(knobRandom, min, max);
     }
     // The proxy's other limits have no effect below `proxyGuaranteedBytes`.
     if ('proxyClientBytes' in shrunk || 'proxyTotalBytes' in shrunk)

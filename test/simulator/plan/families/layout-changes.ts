@@ -1,11 +1,11 @@
 /** An operator reshards or rebalances a group with `--shards`, and machines fail while slots or replicas move. */
 import type { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import { FOR_GOOD, MOVE_SOURCE, MOVE_TARGET, type Fault, type FaultDetail } from '../../faults/fault.js';
+import { PERMANENT, MOVE_SOURCE, MOVE_TARGET, type Fault, type FaultDetail } from '../../faults/fault.js';
 import { between, oneOf, shuffled } from '../draw.js';
 import type { ServedPlan } from '../plan.js';
 import { machinesOf, SHARD_SIZE } from '../server-names.js';
 import { withFaults, type Family } from './family.js';
-import { drawEnding } from './sequences.js';
+import { drawEnding } from './restart-sequences.js';
 
 const MAX_SHARDS = 4;
 /** Enough for new shards to form, so that their slots move while faults still happen. */
@@ -24,7 +24,7 @@ export const layoutChanges: Family<ServedPlan> = {
         ...drawInterruption(random, all),
         atMs,
         afterMoveMs: between(random, 0, oneOf(random, [10, 50, 400])),
-        forMs: oneOf(random, [between(random, 20, 500), between(random, 500, 3000), FOR_GOOD]),
+        forMs: oneOf(random, [between(random, 20, 500), between(random, 500, 3000), PERMANENT]),
       }));
       return [{ kind: 'layout-change', shardCount, machines, atMs, forMs: 0 }, ...interruptions];
     });

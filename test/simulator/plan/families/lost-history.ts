@@ -27,7 +27,7 @@ export const quickRestarts: Family = {
       faults.push(isCrash ? { kind: 'kill', ...common } : { kind: 'power-loss', torn: true, ...common });
       atMs += common.forMs + between(random, 10, oneOf(random, [300, 5000]));
     }
-    return withWholeFaults(plan, faults);
+    return withUntruncatedFaults(plan, faults);
   },
 };
 
@@ -47,7 +47,7 @@ export const longAbsences: Family = {
       plan.kind === 'sentinel' && random.chance(0.5)
         ? serversOf(plan).map((target) => ({ kind: 'kill', target, ...times }))
         : [{ kind: 'partition', left: [ACTIVE_MASTER, REPLICAS], right: null, ...times }];
-    return withWholeFaults(plan, [absence, ...others]);
+    return withUntruncatedFaults(plan, [absence, ...others]);
   },
 };
 
@@ -73,12 +73,12 @@ export const reusedAddresses: Family = {
       const times = { ...drawTimes(random, plan), atMs: atMs + between(random, 0, forMs) };
       faults.push({ kind: 'kill', target: ACTIVE_MASTER, ...times });
     }
-    return withWholeFaults(plan, faults);
+    return withUntruncatedFaults(plan, faults);
   },
 };
 
 /** Extends the plan's fault phase, so that none of these faults is cut short. */
-function withWholeFaults(plan: Plan, faults: readonly Fault[]): Plan {
+function withUntruncatedFaults(plan: Plan, faults: readonly Fault[]): Plan {
   const chaosMs = maxOf(
     faults.map(({ atMs, forMs }) => atMs + forMs),
     plan.chaosMs,

@@ -11,7 +11,7 @@ import { withFaults, type Family } from './family.js';
 
 /** Clients write for this time before the first move, so that there are keys. */
 const FIRST_MS = 500;
-const LONGEST_FAULT_MS = 4000;
+const MAX_FAULT_MS = 4000;
 
 export const resharding: Family = {
   name: 'resharding',
@@ -36,8 +36,8 @@ export const resharding: Family = {
 /** The first two shards have replicas. In a durable plan both are durable. */
 function withTwoFullShards(plan: ClusterPlan): ClusterPlan {
   const { topology } = plan;
-  const least = Math.max(1, plan.durability === undefined ? 0 : topology.replicas[0]);
-  const replicas = topology.replicas.map((count, shard) => (shard < 2 ? Math.max(count, least) : count));
+  const min = Math.max(1, plan.durability === undefined ? 0 : topology.replicas[0]);
+  const replicas = topology.replicas.map((count, shard) => (shard < 2 ? Math.max(count, min) : count));
   return { ...plan, topology: { ...topology, replicas } };
 }
 
@@ -82,7 +82,7 @@ function drawFailure(
   const target = isFirst ? names[0] : oneOf(random, names);
   const others = names.filter((name) => name !== target);
   const atMs = afterMs + random.fraction() * oneOf(random, [10, 30, 100, 400]);
-  const times = { atMs, forMs: between(random, 20, 3 * nodeTimeoutMs + LONGEST_FAULT_MS) };
+  const times = { atMs, forMs: between(random, 20, 3 * nodeTimeoutMs + MAX_FAULT_MS) };
   const kill: Fault = { kind: 'kill', target, ...times };
   return oneOf<Fault[]>(random, [
     [kill],

@@ -5,7 +5,7 @@ import { between, oneOf } from '../draw.js';
 import type { Plan } from '../plan.js';
 import { drawTimes, serversOf, withFaults, type Family } from './family.js';
 
-const ORDERS: readonly string[] = [
+const SHUTDOWN_METHODS: readonly string[] = [
   'SIGTERM',
   'SIGTERM',
   'SIGTERM',
@@ -30,7 +30,7 @@ export const shutdowns: Family = {
     const faults = Array.from({ length: between(random, 1, 4) }, (): Fault[] => {
       const target = random.chance(0.5) ? MASTER : oneOf(random, members);
       const times = drawTimes(random, plan);
-      const shutdown: Fault = { kind: 'shutdown', target, how: oneOf(random, ORDERS), ...times };
+      const shutdown: Fault = { kind: 'shutdown', target, how: oneOf(random, SHUTDOWN_METHODS), ...times };
       if (!random.chance(ABORTED_SHARE)) return [shutdown];
       const atMs = times.atMs + between(random, 0, oneOf(random, [5, 500]));
       return [shutdown, { kind: 'command', target, args: ['SHUTDOWN', 'ABORT'], atMs, forMs: 0 }];
@@ -40,7 +40,7 @@ export const shutdowns: Family = {
 };
 
 /** Masters are told to switch over before they stop. Without sentinels the operator would have to redirect the other replicas. */
-export const handOvers: Family = {
+export const switchovers: Family = {
   name: 'hand-overs',
   share: 0.2,
   add(plan, random) {
@@ -85,7 +85,7 @@ function drawCause(random: SeededRandom, plan: Plan): FaultDetail {
 }
 
 function drawInterruption(random: SeededRandom, plan: Plan, target: string): FaultDetail {
-  if (random.chance(0.6)) return { kind: 'shutdown', target, how: oneOf(random, ORDERS) };
+  if (random.chance(0.6)) return { kind: 'shutdown', target, how: oneOf(random, SHUTDOWN_METHODS) };
   // The rules of durable groups and of moved keys take an emptied dataset for a loss.
   const mayFlush = plan.durability === undefined && plan.kind !== 'cluster';
   const args = mayFlush && random.chance(0.5) ? ['FLUSHALL'] : ['DEBUG', 'RELOAD'];

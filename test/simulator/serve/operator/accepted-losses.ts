@@ -31,7 +31,7 @@ export class AcceptedLosses {
     private readonly scene: Scene,
     private readonly slotOwners: SlotOwners,
   ) {
-    scene.on('command', (command) => this.noteCommand(command));
+    scene.on('command', (command) => this.recordCommand(command));
     scene.on('loss-accepted', (server) => {
       if (!this.commands.some(({ command }) => command.output.includes('the last writes'))) return;
       this.promoted.set(shardNumberOf(server.name), server);
@@ -53,14 +53,14 @@ export class AcceptedLosses {
     for (const each of this.commands) each.endMs = Math.min(each.endMs, this.scene.nowMs);
   }
 
-  private noteCommand(command: Command): void {
+  private recordCommand(command: Command): void {
     if (!command.args.some((word) => word === 'accept-loss' || word === '--replace')) return;
     const entry = { command, endMs: Infinity };
     this.commands.push(entry);
-    const noteEnd = (status: number | null): void => {
+    const recordExit = (status: number | null): void => {
       if (status !== null) entry.endMs = this.scene.nowMs;
     };
-    command.ended.then(noteEnd, () => noteEnd(null));
+    command.ended.then(recordExit, () => recordExit(null));
   }
 
   private acceptIfMissing(write: Write): void {

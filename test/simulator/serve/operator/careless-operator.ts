@@ -65,16 +65,16 @@ export class CarelessOperator {
     scene.emit('counted', `steps: ${step.step}`);
     group.isDisturbed ||= !['reshard', 'rebalance', 'backup', 'repeat'].includes(step.step);
     let hasEnded = false;
-    const noteEnd = (): void => {
+    const recordExit = (): void => {
       hasEnded = true;
       this.runningSteps--;
     };
     this.runningSteps++;
-    shell.background(this.take(step, step.forMs || Infinity).finally(noteEnd));
+    shell.background(this.runStep(step, step.forMs || Infinity).finally(recordExit));
     if (step.isAwaited) await shell.until(() => hasEnded, STEP_TIMEOUT_MS);
   }
 
-  private async take(step: OperatorStep, limitMs: number): Promise<void> {
+  private async runStep(step: OperatorStep, limitMs: number): Promise<void> {
     const { shell, machines } = this.context;
     if (step.step === 'change-list') return this.changeList(step);
     if (step.step === 'replace-disk') return machines.replaceDisk(step.target);

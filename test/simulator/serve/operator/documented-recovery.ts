@@ -41,7 +41,7 @@ export class DocumentedRecovery {
     const { scene, group, shell } = context;
     scene.on('command', (command) => {
       const { args } = command;
-      const noteEnd = (status: number | null): void => {
+      const recordExit = (status: number | null): void => {
         if (args[0] === 'backup' && status === 0)
           this.backedUp = [...group.acceptedLosses.oldWrites].filter(
             (write) => group.excuseOf(write) === null,
@@ -51,7 +51,7 @@ export class DocumentedRecovery {
         else if (command.output.includes('Run the same command again')) this.unfinishedRestore = args;
         else if (status === null) this.interruptedRestore = args;
       };
-      shell.background(command.ended.then(noteEnd));
+      shell.background(command.ended.then(recordExit));
     });
   }
 
@@ -80,7 +80,7 @@ export class DocumentedRecovery {
       const result = await shell.run(['status', roster.members.join()], COMMAND_TIMEOUT_MS);
       const text = result.output.replace(/\s+/g, ' ');
       if (result.status !== HEALTHY) this.problem = `vedette status says ${text}`;
-      const hasActed = await this.takeNextStep({ ...result, output: text }, former);
+      const hasActed = await this.runNextStep({ ...result, output: text }, former);
       former = text;
       if (!hasActed && result.status === HEALTHY) {
         await shell.until(() => this.findServerProblem() === null, STATUS_INTERVAL_MS);
@@ -109,7 +109,7 @@ export class DocumentedRecovery {
   }
 
   /** Resolves to whether there was a step. @param former the output of the status before */
-  private async takeNextStep({ status, output }: CommandResult, former: string): Promise<boolean> {
+  private async runNextStep({ status, output }: CommandResult, former: string): Promise<boolean> {
     const { group, roster } = this.context;
     // The operator gives up data only if the same advice comes twice, because members may still be starting.
     const advised = (pattern: RegExp): string | undefined => {

@@ -1,6 +1,6 @@
 /** What an operator does at the machines: starts, stops and restarts members, and gives them lists (docs/operating.md). */
 import type { OperatorShell } from '../../commands/operator-shell.js';
-import { FOR_GOOD, type FaultDetail, type Undo } from '../../faults/fault.js';
+import { PERMANENT, type FaultDetail, type Undo } from '../../faults/fault.js';
 import { PROXY } from '../../plan/server-names.js';
 import type { Scene } from '../../run/scene.js';
 import type { MemberRoster } from '../member-roster.js';
@@ -103,7 +103,7 @@ export class MachineSteps {
     this.sidecarList = roster.members.join();
     world.virtualWorld.process(PROXY)?.kill();
     this.scene.emit('noted', `the sidecar starts with the list ${this.sidecarList}`);
-    world.startFront(PROXY, roster.optionsOf(PROXY), { proxy: { splitCommands: true } });
+    world.startSidecarProxy(PROXY, roster.optionsOf(PROXY), { proxy: { splitCommands: true } });
   }
 
   private hasOldMemory(host: string): boolean {
@@ -111,6 +111,6 @@ export class MachineSteps {
   }
 
   private hold(detail: FaultDetail): Undo {
-    return this.injection.hold({ ...detail, atMs: 0, forMs: FOR_GOOD }) ?? (() => undefined);
+    return this.injection.hold({ ...detail, atMs: 0, forMs: PERMANENT }) ?? (() => undefined);
   }
 }

@@ -41,13 +41,13 @@ export class OperatedGroup extends ShardedGroup {
       : [];
   }
 
-  override notePowerLoss(machine: WatchedMachine): void {
-    super.notePowerLoss(machine);
+  override recordPowerLoss(machine: WatchedMachine): void {
+    super.recordPowerLoss(machine);
     this.isBeyondGuarantees ||= this.machines.some((other) => other !== machine && other.state === 'empty');
   }
 
-  override noteDiskLoss(machine: WatchedMachine): void {
-    super.noteDiskLoss(machine);
+  override recordDiskLoss(machine: WatchedMachine): void {
+    super.recordDiskLoss(machine);
     this.isBeyondGuarantees ||= this.machines.some((other) => other !== machine && other.state !== 'whole');
   }
 

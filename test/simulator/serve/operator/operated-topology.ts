@@ -18,7 +18,7 @@ import type { OperatorContext } from './context.js';
 import { DocumentedRecovery } from './documented-recovery.js';
 import { replaceLostMachine } from './machine-replacement.js';
 import { MachineSteps } from './machine-steps.js';
-import { writeOldData } from './old-data.js';
+import { writeInitialData } from './initial-data.js';
 import { OperatedGroup } from './operated-group.js';
 
 /** Each step has its own timeout, so this only ends a run whose operator hangs. */
@@ -38,7 +38,12 @@ export class OperatedTopology extends MemberTopology {
     this.expectFormation(scene);
     if (scene.violations.length > 0) return;
     machines.updateSidecar();
-    for (const write of writeOldData(scene, roster.members[0], roster.proxyPort, this.plan.topology.site!))
+    for (const write of writeInitialData(
+      scene,
+      roster.members[0],
+      roster.proxyPort,
+      this.plan.topology.site!,
+    ))
       group.acceptedLosses.oldWrites.add(write);
     // Every replica has synced the old data before the first fault.
     this.expectFormation(scene);

@@ -3,11 +3,11 @@
  * Such a run has several groups, so it has its own ground truth (checkers/known-dataset.ts).
  */
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
-import type { Sign } from '../../../../src/member/model/dataset.js';
+import type { DataEvidence } from '../../../../src/member/model/dataset.js';
 import { originOf } from '../../../../src/replication/dataset/identity.js';
 import { KnownDataset } from '../../checkers/known-dataset.js';
 import { oneOf, shuffled } from '../../plan/draw.js';
-import { copyFolder } from '../mistakes.js';
+import { copyDirectory } from '../mistakes.js';
 import { DIRECTORY, ServedWorld, type ServedOptions } from '../served-world.js';
 
 const MEMBERS = ['a', 'b', 'c'];
@@ -49,7 +49,7 @@ export function drawVolumePlan(seed: string): VolumePlan {
 export function runVolumePlan(plan: VolumePlan): { rule: string; report: string } | null {
   const operator = new VolumeOperator(plan);
   for (const [index, step] of plan.steps.entries()) {
-    operator.take(step);
+    operator.runStep(step);
     const { violation } = operator.checker;
     if (violation !== null)
       return {
@@ -77,7 +77,7 @@ class VolumeOperator {
     this.checker.expectService(SIDECAR);
   }
 
-  take(step: VolumeStep): void {
+  runStep(step: VolumeStep): void {
     this.steps[step]();
     if (this.checker.violation === null) this.checker.expectService(SIDECAR);
   }
@@ -94,7 +94,10 @@ class VolumeOperator {
     'lose all volumes, and consent': () => {
       this.bootEmpty();
       this.checker.excuseAll();
-      this.world.order(oneOf(this.random, MEMBERS), this.plan.hasBackup ? 'start-empty' : 'adopt-sidecars');
+      this.world.adminCommand(
+        oneOf(this.random, MEMBERS),
+        this.plan.hasBackup ? 'start-empty' : 'adopt-sidecars',
+      );
     },
     'roll one volume back while the master is down': () => {
       const { world, checker } = this;
@@ -107,7 +110,7 @@ class VolumeOperator {
       const rollBack = this.diskOf(victim).snapshot();
       this.start([victim]);
       world.advance(SETTLE_MS);
-      const servers = world.parts.members.filter(({ host }) => host.name === lagging);
+      const servers = world.components.members.filter(({ host }) => host.name === lagging);
       const names = servers.map(({ name }) => (name === lagging ? `${lagging}/server` : name));
       const heal = world.virtualWorld.network.partition(names, [master, victim]);
       checker.expectService(SIDECAR);
@@ -136,10 +139,10 @@ class VolumeOperator {
       const { world, checker } = this;
       const members = MEMBERS.map((host) => `${host}-${this.cloneCount}`);
       this.cloneCount++;
-      for (const [index, host] of members.entries()) copyFolder(world, MEMBERS[index], host);
+      for (const [index, host] of members.entries()) copyDirectory(world, MEMBERS[index], host);
       for (const host of members) world.start(host, { ...this.options, members });
       world.advance(SETTLE_MS);
-      if (this.random.chance(0.7) && world.order(members[0], 'separate') === null) {
+      if (this.random.chance(0.7) && world.adminCommand(members[0], 'separate') === null) {
         this.untilReady(members);
         checker.call(members[0], 'FLUSHALL');
         checker.compare(members[0]);
@@ -170,7 +173,7 @@ class VolumeOperator {
   private bootEmpty(): void {
     const { world, checker, plan } = this;
     const { label } = world.machine(MEMBERS[0]).member!.report.identity!;
-    const backupSign: Sign = {
+    const backupEvidence: DataEvidence = {
       kind: 'backup',
       text: 'It has keys.',
       location: '/backup',
@@ -178,17 +181,17 @@ class VolumeOperator {
     };
     for (const host of MEMBERS) world.loseDisk(host);
     if (this.random.chance(0.5)) this.steps['restart the sidecar']();
-    this.start(MEMBERS, plan.hasBackup ? backupSign : undefined);
+    this.start(MEMBERS, plan.hasBackup ? backupEvidence : undefined);
     world.advance(SETTLE_MS);
     for (const host of plan.hasBackup ? [SIDECAR, ...MEMBERS] : [SIDECAR]) checker.probe(host);
   }
 
   private startSidecar(): void {
-    this.world.startFront(SIDECAR, { members: MEMBERS }, { directory: '/' });
+    this.world.startSidecarProxy(SIDECAR, { members: MEMBERS }, { directory: '/' });
   }
 
-  private start(hosts: readonly string[], backupSign?: Sign): void {
-    for (const host of hosts) this.world.start(host, { ...this.options, backupSign });
+  private start(hosts: readonly string[], backupEvidence?: DataEvidence): void {
+    for (const host of hosts) this.world.start(host, { ...this.options, backupEvidence });
     this.untilReady(hosts);
   }
 

@@ -18,21 +18,21 @@ const LAST_SHARD_KEY = '{a}';
 export function failOverToHungMember(steps: Steps): boolean {
   const { world, roster, scene } = steps;
   const [master] = world.masters;
-  const [heir] = roster.members.filter((host) => host !== master);
+  const [successor] = roster.members.filter((host) => host !== master);
   const send = operatorOf(steps);
-  const { process } = world.machine(heir);
+  const { process } = world.machine(successor);
   process?.pause();
-  const leads = (): boolean => world.serverOf(heir)?.replication.group.isLeading === true;
+  const leads = (): boolean => world.serverOf(successor)?.replication.group.isLeading === true;
   const isPromoted =
     send(master, 'ACL', 'SETUSER', 'missed') &&
-    send(master, 'FAILOVER', 'TO', heir, String(SERVER_PORT)) &&
-    steps.expect('liveness', leads, `${heir} does not take over`);
-  const client = steps.client(`beside ${heir}`, () => [master]);
+    send(master, 'FAILOVER', 'TO', successor, String(SERVER_PORT)) &&
+    steps.expect('liveness', leads, `${successor} does not take over`);
+  const client = steps.client(`beside ${successor}`, () => [master]);
   const hasWritten =
-    isPromoted && steps.expect('liveness', () => client.acknowledged.size > 0, `${heir} takes no write`);
+    isPromoted && steps.expect('liveness', () => client.acknowledged.size > 0, `${successor} takes no write`);
   client.stop();
-  if (hasWritten && world.serverOf(heir)?.server.acl.find('missed') === undefined)
-    scene.violate('lasting-changes', `${heir} takes writes without an acknowledged user`);
+  if (hasWritten && world.serverOf(successor)?.server.acl.find('missed') === undefined)
+    scene.violate('lasting-changes', `${successor} takes writes without an acknowledged user`);
   process?.resume();
   return scene.violations.length === 0;
 }
@@ -45,7 +45,7 @@ export function failOverOnSlowDisks(steps: Steps): boolean {
   const [master] = world.masters;
   for (const disk of disks) disk.syncLatency = SLOW_SYNC_MS;
   world.kill(master);
-  const serves = steps.takesWriteAt(roster.members.filter((host) => host !== master));
+  const serves = steps.acceptsWriteAt(roster.members.filter((host) => host !== master));
   for (const [index, disk] of disks.entries()) disk.syncLatency = latencies[index];
   roster.start(master);
   return serves;
@@ -60,7 +60,7 @@ export function failOverDuringReboot(steps: Steps): boolean {
   const { syncLatency } = disk;
   disk.syncLatency = USUAL_SYNC_MS;
   const release = disk.faults.hang();
-  if (!steps.takesWriteAt([staying])) return false;
+  if (!steps.acceptsWriteAt([staying])) return false;
   world.kill(master);
   world.terminate(rebooting);
   world.advance(HANG_MS);
@@ -70,7 +70,7 @@ export function failOverDuringReboot(steps: Steps): boolean {
   disk.syncLatency = syncLatency;
   world.losePower(rebooting, false);
   roster.start(rebooting);
-  const serves = steps.takesWriteAt([rebooting, staying]);
+  const serves = steps.acceptsWriteAt([rebooting, staying]);
   roster.start(master);
   return serves;
 }
@@ -97,16 +97,16 @@ export function failOverBesideHungVoter(steps: Steps): boolean {
 }
 
 /** Returns a function that sends a command to the server of a member, and expects OK. */
-function operatorOf(steps: Steps): (host: string, ...words: string[]) => boolean {
+function operatorOf(steps: Steps): (host: string, ...args: string[]) => boolean {
   const { world, roster } = steps;
   const operator = world.virtualWorld.createProcess(`operator at ${world.nowMs}`);
-  return (host, ...words) => {
+  return (host, ...args) => {
     let isDone = false;
     const connection = new ClientConnection(operator, {
       address: { host, port: roster.isCluster ? CLIENT_PORT : SERVER_PORT },
       password: roster.password,
     });
-    connection.ask(words, (_error, reply) => (isDone = reply === 'OK'));
-    return steps.expect('liveness', () => isDone, `${host} does not answer ${words[0]} with OK`);
+    connection.ask(args, (_error, reply) => (isDone = reply === 'OK'));
+    return steps.expect('liveness', () => isDone, `${host} does not answer ${args[0]} with OK`);
   };
 }

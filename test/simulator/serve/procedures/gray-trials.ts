@@ -1,9 +1,9 @@
 /** A healthy group, or the first shard of a cluster, gets a degraded link or a wrong clock (gray-faults.ts). */
 import { ClientConnection } from '../../../../src/client/connection.js';
 import type { Reply } from '../../../../src/client/reply.js';
-import { isDoubtful } from '../../../../src/member/decisions/links.js';
+import { isDoubtful } from '../../../../src/member/decisions/link-health.js';
 import { addressOf, parseMemberName } from '../../../../src/member/model/member-list.js';
-import { HEARTBEAT_MS, LINK_WINDOW_MS } from '../../../../src/member/times.js';
+import { HEARTBEAT_MS, LINK_WINDOW_MS } from '../../../../src/member/timeouts.js';
 import { between } from '../../plan/draw.js';
 import { SHARD_SIZE } from '../../plan/server-names.js';
 import { impairLink, LINK_FAULTS, stepClock, type GrayTrial, type LinkFaultName } from '../gray-faults.js';
@@ -12,7 +12,7 @@ import type { Steps } from './steps.js';
 /** A hash tag of the first shard. */
 const TAG = '{b}';
 /** Longer than a cluster waits before it takes a shard back. */
-const AFTERMATH_MS = 15_000;
+const OBSERVATION_MS = 15_000;
 /** Longer than a retransmission, and too short for the report of a slow command. */
 const STALL_MS = 300;
 const LARGE_VALUE_BYTES = 500_000;
@@ -70,7 +70,7 @@ class Trial {
       case 'restart with a wrong clock':
         return this.holdLock(() => this.restartWithWrongClock());
       case 'clock step at the master':
-        return this.holdLock(() => this.withWrongClock(this.master, () => this.expectNote()));
+        return this.holdLock(() => this.withWrongClock(this.master, () => this.expectCondition()));
       case 'clock step everywhere':
         return this.stepAllClocks();
       default:
@@ -119,11 +119,11 @@ class Trial {
       )
     ) {
       const nextTerm = this.termLedBy(this.master);
-      if (isReelected() || steps.world.holdsWithin(() => leadsAfter(nextTerm), AFTERMATH_MS))
+      if (isReelected() || steps.world.holdsWithin(() => leadsAfter(nextTerm), OBSERVATION_MS))
         steps.scene.violate('sound-master', `${name}: ${master} is the master again`);
-      if (this.ask(replicas[0], 'SET', `${TAG}large`, 'x'.repeat(5000)) !== 'OK')
+      if (this.sendCommand(replicas[0], 'SET', `${TAG}large`, 'x'.repeat(5000)) !== 'OK')
         steps.scene.violate('sound-master', `${name}: the successor takes no write`);
-      this.expectNote();
+      this.expectCondition();
     }
     client.stop();
     repair();
@@ -135,13 +135,13 @@ class Trial {
     const { world } = steps;
     const repairs = lossy.map((host) => impairLink(world, host, 'packet loss'));
     const isTakenOver = (): boolean =>
-      this.isReplaced(master) && world.serverOf(this.master)?.replication.group.wasOrdered === true;
+      this.isReplaced(master) && world.serverOf(this.master)?.replication.group.wasPromotedOnRequest === true;
     if (world.holdsWithin(isTakenOver, LINK_FAULTS['packet loss'].limitMs))
       steps.scene.violate(
         'steady-master',
         `${this.master} has replaced ${master}, whose links were no worse`,
       );
-    this.expectNote();
+    this.expectCondition();
     for (const repair of repairs) repair();
   }
 
@@ -149,8 +149,8 @@ class Trial {
   private stallMaster(): void {
     const { world, scene } = this.steps;
     const { master } = this;
-    for (const endMs = world.nowMs + AFTERMATH_MS; world.nowMs < endMs; world.advance(2 * STALL_MS)) {
-      this.ask(master, 'EXISTS', TAG);
+    for (const endMs = world.nowMs + OBSERVATION_MS; world.nowMs < endMs; world.advance(2 * STALL_MS)) {
+      this.sendCommand(master, 'EXISTS', TAG);
       world.virtualWorld.process(`${master}/server`)?.stall(STALL_MS);
     }
     if (this.master !== master) scene.violate('harmless-load', `short pauses have replaced ${master}`);
@@ -165,7 +165,7 @@ class Trial {
     const { world, roster, scene } = this.steps;
     const { master } = this;
     const key = `${TAG}large`;
-    this.ask(master, 'SET', key, 'x'.repeat(LARGE_VALUE_BYTES));
+    this.sendCommand(master, 'SET', key, 'x'.repeat(LARGE_VALUE_BYTES));
     // Virtual links have no bandwidth, so the reader runs beside the master and sets the throughput itself.
     const process = world.virtualWorld.createProcess(`reader at ${world.nowMs}`, { host: master });
     const address = addressOf(parseMemberName(master), 'clients');
@@ -191,23 +191,25 @@ class Trial {
     const { steps, master } = this;
     const { world, roster, scene } = steps;
     const host = `sidecar-${Math.floor(world.nowMs)}`;
-    const front = world.startFront(host, roster.optionsOf(master), { passwords: () => [roster.password] });
+    const front = world.startSidecarProxy(host, roster.optionsOf(master), {
+      passwords: () => [roster.password],
+    });
     const client = steps.client(`${TAG} at the sidecar`, () => [host]);
     if (!steps.expect('liveness', () => client.acknowledged.size > 0, 'a new proxy takes no write')) return;
-    client.longestPauseMs = 0;
+    client.maxPauseMs = 0;
     // A command still arrives, and its reply is lost.
     const repair = world.virtualWorld.network.partitionOneWay(master, host);
     world.advance(SETTLING_MS);
     client.stop();
     world.advance(DETOUR_LIMIT_MS);
-    const { longestPauseMs, errors, acknowledged, key } = client;
-    const length = this.ask(master, 'LLEN', key);
-    if (longestPauseMs > DETOUR_LIMIT_MS || errors.length > 0 || length !== acknowledged.size)
+    const { maxPauseMs, errors, acknowledged, key } = client;
+    const length = this.sendCommand(master, 'LLEN', key);
+    if (maxPauseMs > DETOUR_LIMIT_MS || errors.length > 0 || length !== acknowledged.size)
       scene.violate(
         'detour',
-        `${acknowledged.size} of ${String(length)} writes are acknowledged, with a pause of ${longestPauseMs} ms. ${errors.join()}`,
+        `${acknowledged.size} of ${String(length)} writes are acknowledged, with a pause of ${maxPauseMs} ms. ${errors.join()}`,
       );
-    this.expectNote();
+    this.expectCondition();
     repair();
     front.stop();
   }
@@ -216,7 +218,7 @@ class Trial {
   private holdLock(disturb: () => void): void {
     const key = this.takeLock();
     disturb();
-    if (this.ask(this.master, 'EXISTS', key) !== 1)
+    if (this.sendCommand(this.master, 'EXISTS', key) !== 1)
       this.steps.scene.violate('timely-expiry', 'a lock has expired early');
   }
 
@@ -226,7 +228,7 @@ class Trial {
     const key = this.takeLock();
     for (const host of roster.hosts) stepClock(world, host, CLOCK_ERROR_MS);
     world.advance(SETTLING_MS);
-    if (this.ask(this.master, 'EXISTS', key) !== 0)
+    if (this.sendCommand(this.master, 'EXISTS', key) !== 0)
       scene.violate('timely-expiry', 'a lock outlasts its time on all clocks');
   }
 
@@ -235,7 +237,7 @@ class Trial {
     const { world } = steps;
     const wrong = replicas[steps.random.integer(replicas.length)];
     this.withWrongClock(wrong, () => {
-      this.expectNote();
+      this.expectCondition();
       world.terminate(master);
       if (
         !steps.expect(
@@ -272,32 +274,32 @@ class Trial {
 
   private takeLock(): string {
     const key = `${TAG}lock at ${this.steps.world.nowMs}`;
-    const reply = this.ask(this.master, 'SET', key, 'held', 'PX', String(LOCK_MS));
+    const reply = this.sendCommand(this.master, 'SET', key, 'held', 'PX', String(LOCK_MS));
     if (reply !== 'OK') this.steps.scene.violate('liveness', `a lock is refused: ${String(reply)}`);
     return key;
   }
 
   /** `names-cause`: a member reports a condition to `vedette status`. */
-  private expectNote(): void {
+  private expectCondition(): void {
     const { world, roster } = this.steps;
-    const hasNote = (host: string): boolean =>
+    const hasCondition = (host: string): boolean =>
       world
         .machine(host)
         .member?.report.typedNotes?.some(({ kind }) => kind === 'fault' || kind === 'missing') === true;
-    this.steps.expect('names-cause', () => roster.hosts.some(hasNote), 'no member reports the fault');
+    this.steps.expect('names-cause', () => roster.hosts.some(hasCondition), 'no member reports the fault');
   }
 
   /** Sends a command through the proxy of a member. */
-  private ask(host: string, ...words: string[]): Reply | Error | undefined {
+  private sendCommand(host: string, ...args: string[]): Reply | Error | undefined {
     const { world, roster } = this.steps;
     const process = world.virtualWorld.createProcess(`operator at ${world.nowMs}`, { host: 'operator' });
     const address = addressOf(parseMemberName(host), roster.isCluster ? 'proxy' : 'clients');
     let outcome: Reply | Error | undefined;
     new ClientConnection(process, { address, password: roster.password }).ask(
-      words,
+      args,
       (error, reply) => (outcome = error ?? reply),
     );
-    this.steps.expect('liveness', () => outcome !== undefined, `${words[0]} gets no reply`);
+    this.steps.expect('liveness', () => outcome !== undefined, `${args[0]} gets no reply`);
     process.exit(0);
     return outcome;
   }

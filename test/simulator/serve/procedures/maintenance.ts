@@ -1,6 +1,6 @@
 /** Planned work from the manual. */
 import { between } from '../../plan/draw.js';
-import { findLostWrite } from '../served-rules.js';
+import { findLostWrite } from '../find-lost-write.js';
 import type { Steps } from './steps.js';
 
 export function replace(steps: Steps, old: string): boolean {

@@ -13,20 +13,20 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
   const victim = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
   const client = steps.client(`beside ${victim}`, () => roster.members.filter((host) => host !== victim));
   world.advance(between(random, 100, 1000));
-  scene.troubledMachines.add(victim);
-  const { trouble, outsiders, fix } = MISTAKES[name](world, victim);
-  if (trouble === null) scene.emit('files-lost', victim, 'all');
-  const hasParts = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
-  if (world.holdsWithin(() => outsiders.some(hasParts), MISTAKE_MS)) {
-    scene.violate('copies-apart', `${outsiders.find(hasParts)} serves beside its original`);
+  scene.machinesWithStorageFaults.add(victim);
+  const { expectedError, outsiders, fix } = MISTAKES[name](world, victim);
+  if (expectedError === null) scene.emit('files-lost', victim, 'all');
+  const hasComponents = (host: string): boolean => (world.machine(host).member?.proxy ?? null) !== null;
+  if (world.holdsWithin(() => outsiders.some(hasComponents), MISTAKE_MS)) {
+    scene.violate('copies-apart', `${outsiders.find(hasComponents)} serves beside its original`);
     return false;
   }
   const namesCause = (host: string): boolean =>
-    world.machine(host).member?.report.trouble?.title === trouble?.title;
+    world.machine(host).member?.report.trouble?.title === expectedError?.title;
   if (
     !steps.expect(
       'names-cause',
-      () => (trouble?.hosts ?? []).every(namesCause),
+      () => (expectedError?.hosts ?? []).every(namesCause),
       `no member tells of the ${name}`,
     )
   )
@@ -34,7 +34,7 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
   fix();
   if (!steps.expect('liveness', () => world.isReady(victim), `${victim} is not ready after the ${name}`))
     return false;
-  scene.troubledMachines.delete(victim);
+  scene.machinesWithStorageFaults.delete(victim);
   client.stop();
   const error = client.errors.at(0);
   if (error !== undefined) scene.violate('no-errors', `after the ${name} at ${victim}: ${error}`);
@@ -45,20 +45,20 @@ export function makeMistake(steps: Steps, name: MistakeName): boolean {
 export function makeClientMistake(steps: Steps, name: ClientMistakeName): boolean {
   const { world, random, roster, scene } = steps;
   const host = oneOf(random, random.chance(0.5) ? world.masters : roster.members);
-  const client = steps.patientClient(`beside the ${name}`);
+  const client = steps.longTimeoutClient(`beside the ${name}`);
   if (!steps.expect('liveness', () => client.acknowledged.size > 0, 'a new client cannot write'))
     return false;
   world.advance(between(random, 0, 1000));
-  const { isOver, findBreach, fix } = CLIENT_MISTAKES[name](world, host);
+  const { isOver, findViolation, fix } = CLIENT_MISTAKES[name](world, host);
   if (!steps.expect('own-client', isOver, `the ${name} at ${host} has no end`)) return false;
-  const breach = findBreach();
+  const breach = findViolation();
   if (breach !== null) scene.violate('own-client', `the ${name} at ${host}: ${breach}`);
   fix();
   const written = client.acknowledged.size;
-  const isInOrder = (each: string): boolean =>
+  const isHealthy = (each: string): boolean =>
     world.isReady(each) && world.machine(each).member?.report.servers[0].stall?.outcome !== 'running';
   world.advance(MISTAKE_MS);
-  const hasRecovered = (): boolean => roster.members.every(isInOrder) && client.acknowledged.size > written;
+  const hasRecovered = (): boolean => roster.members.every(isHealthy) && client.acknowledged.size > written;
   if (!steps.expect('liveness', hasRecovered, `a member is not ready after the ${name}`)) return false;
   client.stop();
   const error = client.errors.at(0);

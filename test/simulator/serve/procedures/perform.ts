@@ -18,12 +18,12 @@ import {
   failWhileWitnessChanges,
   growWithoutDeadMember,
   swapJobsWithDeadMember,
-} from './list-failures.js';
+} from './membership-change-failures.js';
 import { applyLoad } from './load-trials.js';
 import { replace, rotatePassword, shrinkToOneAndBack } from './maintenance.js';
 import { makeClientMistake, makeMistake } from './mistake-trials.js';
 import type { Steps } from './steps.js';
-import { starveEachMaster } from './weak-masters.js';
+import { starveEachMaster } from './degraded-masters.js';
 
 /** Returns false when a rule was broken. */
 export function perform(steps: Steps, procedure: Procedure): boolean {

@@ -116,7 +116,7 @@ export class Steps {
     return false;
   }
 
-  takesWriteAt(alive: readonly string[]): boolean {
+  acceptsWriteAt(alive: readonly string[]): boolean {
     const client = this.client('beside the dead', () => alive);
     const serves = this.expect(
       'majority-serves',
@@ -135,10 +135,10 @@ export class Steps {
   }
 
   /** As {@link client}, for use during a command that may use up the busy timeout on the master and again on its replicas. */
-  patientClient(name: string): ServedClient {
+  longTimeoutClient(name: string): ServedClient {
     const { roster } = this;
     const client = this.client(name, () => roster.members);
-    if (roster.optionsOf(roster.members[0]).watchesMachines === true) client.patienceMs = LIMIT_MS;
+    if (roster.optionsOf(roster.members[0]).watchesMachines === true) client.timeoutMs = LIMIT_MS;
     return client;
   }
 

@@ -15,10 +15,10 @@ export function findShardProblem({ world, shards }: ShardedGroup): string | null
       : 'its servers are moving';
     if (problem !== null) return `${shardName(shard)}: ${problem}`;
   }
-  const { runningNames } = world.parts;
+  const { runningNames } = world.components;
   if (runningNames.length !== SHARD_SIZE * shards.length)
     return `the running servers differ from the layout: ${runningNames.join()}`;
-  return findDisagreement(world.parts);
+  return findDisagreement(world.components);
 }
 
 /** @param listed the operator's list */
@@ -31,7 +31,7 @@ export function findClusterProblem(
   if (clusterShards.length !== Math.floor(listed.length / SHARD_SIZE))
     return `the layout has ${clusterShards.length} shards for ${listed.length} members`;
   const problems = clusterShards.flatMap((hosts) => findReplicationProblem(world, hosts) ?? []);
-  return problems.at(0) ?? findDisagreement(world.parts);
+  return problems.at(0) ?? findDisagreement(world.components);
 }
 
 /** Each slot has one owner, and all servers know it. */

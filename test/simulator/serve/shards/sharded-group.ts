@@ -47,13 +47,13 @@ export class ShardedGroup extends ServedMachines {
     return this.layout?.shards ?? [];
   }
 
-  notePowerLoss(machine: WatchedMachine): void {
+  recordPowerLoss(machine: WatchedMachine): void {
     const { scene } = this;
     const { syncedUntilMs } = machine;
     for (const server of this.serversOn(machine.name))
       if (!hasLoaded(server)) scene.emit('files-lost', server.name, 'unsynced');
     if (this.plan.persistence === 'aof-always') return;
-    machine.doubt();
+    machine.markUnsure();
     machine.lostPowerMs = scene.nowMs;
     const [copies, servers] = [new WriteCopies(this.world), this.serversOn(machine.name)];
     for (const write of scene.writes.all) {
@@ -70,7 +70,7 @@ export class ShardedGroup extends ServedMachines {
   }
 
   /** Lost disks alone excuse nothing, because the shard must then wait for the operator. */
-  noteDiskLoss(machine: WatchedMachine): void {
+  recordDiskLoss(machine: WatchedMachine): void {
     for (const { name } of this.serversOn(machine.name)) this.scene.emit('files-lost', name, 'all');
     for (const write of this.scene.writes.all) this.addLoser(write, machine);
     machine.empty();
@@ -105,7 +105,7 @@ export class ShardedGroup extends ServedMachines {
       const facts = {
         isReady: this.world.isReady(name),
         layout: this.layoutAt(name)?.version,
-        notes: this.world.notesOf(name),
+        notes: this.world.conditionsOf(name),
       };
       return [`${name} (${state}) ${JSON.stringify(facts)}`, ...this.serversOn(name).flatMap(describeServer)];
     });
@@ -117,7 +117,7 @@ export class ShardedGroup extends ServedMachines {
     for (const machine of this.machines) {
       const layout = this.layoutAt(machine.name);
       if (layout !== null && layout.version > (this.layout?.version ?? 0)) this.adopt(layout);
-      if (layout !== null) this.noteRemovals(machine, layout);
+      if (layout !== null) this.recordRemovals(machine, layout);
       machine.isWitness =
         world.machines.get(machine.name)?.options.witnesses?.includes(machine.name) === true;
       const placedCount =
@@ -129,7 +129,7 @@ export class ShardedGroup extends ServedMachines {
       const keepsUp =
         works &&
         world.isReady(machine.name) &&
-        loaded.every(({ dataService }) => dataService!.replication.group.counts);
+        loaded.every(({ dataService }) => dataService!.replication.group.isInSync);
       machine.keepingUpSinceMs = keepsUp ? (machine.keepingUpSinceMs ?? world.nowMs) : null;
       if (world.nowMs - (machine.keepingUpSinceMs ?? Infinity) >= KEEPING_UP_MS) machine.state = 'whole';
     }
@@ -137,7 +137,7 @@ export class ShardedGroup extends ServedMachines {
   }
 
   protected serversOn(machine: string): SimulatedMember[] {
-    return this.world.parts.members.filter(({ host }) => host.name === machine);
+    return this.world.components.members.filter(({ host }) => host.name === machine);
   }
 
   private adopt(layout: ShardedLayout): void {
@@ -179,7 +179,7 @@ export class ShardedGroup extends ServedMachines {
   }
 
   /** A member deletes the files of the shards that its layout no longer places on it. */
-  private noteRemovals(machine: WatchedMachine, { shards }: ShardedLayout): void {
+  private recordRemovals(machine: WatchedMachine, { shards }: ShardedLayout): void {
     for (const { name, isRunning } of this.serversOn(machine.name)) {
       const shard = shards.find(({ number }) => String(number) === groupOf(name));
       const isPlacedHere = shard !== undefined && isOn(shard, machine.name);
@@ -199,9 +199,9 @@ function isOn(shard: NamedShard, machine: string): boolean {
 function describeServer({ name, dataService }: SimulatedMember): string[] {
   if (dataService === null) return [];
   const { replication, cluster } = dataService;
-  const { stateName, counts, promised, wait } = replication.group;
+  const { stateName, isInSync, promised, wait } = replication.group;
   const facts = {
-    counts,
+    counts: isInSync,
     term: promised.number,
     offset: replication.history.offset,
     slots: cluster?.view.myself.slots.size,

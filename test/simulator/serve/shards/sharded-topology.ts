@@ -26,7 +26,7 @@ export class ShardedTopology extends MemberTopology {
   async build(scene: Scene): Promise<void> {
     this.startMembers();
     this.expectFormation(scene);
-    this.group.noteChange();
+    this.group.recordChange();
     this.layoutChange = new LayoutChange(await OperatorShell.open(scene), () => this.roster.members);
   }
 

@@ -18,7 +18,7 @@ export class SlotOwners {
   private readonly seenExports = new Set<string>();
 
   constructor(private readonly scene: Scene) {
-    scene.on('turn', (member, { cluster }) => cluster !== null && this.noteExports(member, cluster));
+    scene.on('turn', (member, { cluster }) => cluster !== null && this.recordExports(member, cluster));
   }
 
   shardsNeededFor(key: string): ReadonlySet<number> {
@@ -38,7 +38,7 @@ export class SlotOwners {
         if (cluster.view.myself.slots.has(slot)) this.shards.set(slot, new Set([shard]));
   }
 
-  private noteExports(source: SimulatedMember, { view, actions }: Cluster): void {
+  private recordExports(source: SimulatedMember, { view, actions }: Cluster): void {
     if (!view.myself.isMaster) return;
     for (const { name, operation, ranges, targetId } of actions.slotMigrations.list) {
       if (operation !== 'EXPORT' || this.seenExports.has(name)) continue;

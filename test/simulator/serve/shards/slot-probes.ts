@@ -28,7 +28,7 @@ export class SlotProbes {
       client.thinkMs = INTERVAL_MS;
       return { client, servedMs: 0, acknowledgedCount: 0, owedSinceMs: scene.nowMs };
     });
-    group.onLook.push(() => this.probes.forEach((probe) => this.judge(probe)));
+    group.onPoll.push(() => this.probes.forEach((probe) => this.judge(probe)));
   }
 
   /**

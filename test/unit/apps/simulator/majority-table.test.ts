@@ -8,7 +8,7 @@ function demands(words: string): boolean {
     isWitness: word.startsWith('witness'),
     state: word.startsWith('unsure') ? 'unsure' : word.startsWith('empty') ? 'empty' : 'whole',
     isLeftOut: word.includes('-left-out'),
-    surelyCounts: !/-left-out|-stale/.test(word),
+    isCertainlyInSync: !/-left-out|-stale/.test(word),
     isPresent: !/-away|-left-out/.test(word),
   }));
   return mustServe(

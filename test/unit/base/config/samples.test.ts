@@ -7,7 +7,7 @@ import { DIRECTIVES } from '../../../../src/base/config/directives/index.js';
 import type { Directive } from '../../../../src/base/config/directive.js';
 import { ServerConfig, directiveNameOf } from '../../../../src/base/config/server-config.js';
 import type { ConfigMode } from '../../../../src/base/config/server-config.js';
-import { splitWords } from '../../../../src/base/resp/ascii.js';
+import { splitArgs } from '../../../../src/base/resp/ascii.js';
 import { FakeProcess, MemoryDisk } from './memory-disk.js';
 
 function sample(name: string): string {
@@ -43,7 +43,7 @@ describe('conf/redis.conf', () => {
 
   it('conf/redis.conf has every public directive with an effect', () => {
     const lines = [...text.split('\n'), ...examples(text)];
-    const shown = new Set(lines.map((line) => directiveNameOf(splitWords(line)?.[0] ?? '')));
+    const shown = new Set(lines.map((line) => directiveNameOf(splitArgs(line)?.[0] ?? '')));
     const table: Record<string, Directive<unknown>> = DIRECTIVES;
     const expected = Object.entries(table).filter(
       ([, { hidden, isInternal, effect }]) => hidden !== true && isInternal !== true && effect !== 'none',

@@ -31,10 +31,10 @@ class Pipe {
 
   destroy(): void {}
 
-  deliver(from: SharedLink, to: SharedLink, mostBytes: number, subflow = to.first): void {
+  deliver(from: SharedLink, to: SharedLink, maxBytes: number, subflow = to.first): void {
     const piece = this.pieces.shift();
     if (piece === undefined) return;
-    const chunk = Buffer.from(piece.subarray(0, mostBytes));
+    const chunk = Buffer.from(piece.subarray(0, maxBytes));
     if (chunk.length < piece.length) this.pieces.unshift(piece.subarray(chunk.length));
     this.bufferedBytes -= chunk.length;
     to.onData(chunk, subflow);
@@ -97,10 +97,10 @@ class Pair {
     this.further.push(this.links.map(endAt));
   }
 
-  deliverFurther(at: number, mostBytes = 65_536): void {
+  deliverFurther(at: number, maxBytes = 65_536): void {
     const ends = this.further[at];
     for (const side of [0, 1])
-      ends[side].pipe.deliver(this.links[side], this.links[1 - side], mostBytes, ends[1 - side].subflow);
+      ends[side].pipe.deliver(this.links[side], this.links[1 - side], maxBytes, ends[1 - side].subflow);
   }
 
   /** Returns the owners at both ends. */
@@ -111,9 +111,9 @@ class Pair {
     return [owner, this.accepted.at(-1)!];
   }
 
-  turn(mostBytes = 65_536): void {
+  turn(maxBytes = 65_536): void {
     for (const callback of this.turnEnd.splice(0)) callback();
-    this.pipes.forEach((pipe, side) => pipe.deliver(this.links[side], this.links[1 - side], mostBytes));
+    this.pipes.forEach((pipe, side) => pipe.deliver(this.links[side], this.links[1 - side], maxBytes));
   }
 
   run(): void {

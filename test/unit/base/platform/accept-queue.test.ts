@@ -17,7 +17,7 @@ class Loop {
   accept(turns: number, turnMs = 0): void {
     for (let turn = 0; turn < turns; turn++) {
       const number = this.count++;
-      this.burst.noteAccept();
+      this.burst.recordAccept();
       this.queue.enter(() => this.begun.push(number));
       this.nowMs += turnMs;
       this.endTurn();

@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  controlGroupLimitBytes,
-  controlGroupQuotaCores,
-} from '../../../../src/base/platform/node/control-group.js';
+import { cgroupMemoryLimitBytes, cgroupCpuQuotaCores } from '../../../../src/base/platform/node/cgroup.js';
 
 const V1 = '/sys/fs/cgroup/memory';
 const V2 = '/sys/fs/cgroup';
@@ -26,7 +23,7 @@ test.each<[string, string, Record<string, string>, number]>([
   ],
 ])('the memory limit with %s', (_name, groups, files, limitBytes) => {
   const read = (path: string): string => (path === '/proc/self/cgroup' ? groups : (files[path] ?? ''));
-  expect(controlGroupLimitBytes(read)).toBe(limitBytes);
+  expect(cgroupMemoryLimitBytes(read)).toBe(limitBytes);
 });
 
 test.each<[string, string, Record<string, string>, number]>([
@@ -43,7 +40,7 @@ test.each<[string, string, Record<string, string>, number]>([
     0.5,
   ],
 ])('the CPU quota is read with %s', (_, groups, files, cores) => {
-  expect(
-    controlGroupQuotaCores((path) => (path === '/proc/self/cgroup' ? groups : (files[path] ?? ''))),
-  ).toBe(cores);
+  expect(cgroupCpuQuotaCores((path) => (path === '/proc/self/cgroup' ? groups : (files[path] ?? '')))).toBe(
+    cores,
+  );
 });

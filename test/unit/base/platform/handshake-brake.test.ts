@@ -1,8 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { HandshakeBrake, type Handshake } from '../../../../src/base/platform/node/tls/handshake-brake.js';
+import {
+  HandshakeThrottle,
+  type Handshake,
+} from '../../../../src/base/platform/node/tls/handshake-throttle.js';
 
-function handshakeUnder(brake: HandshakeBrake): Handshake & { isReading: boolean } {
+function handshakeUnder(brake: HandshakeThrottle): Handshake & { isReading: boolean } {
   const handshake = {
     isReading: true,
     stopReading: (): void => void (handshake.isReading = false),
@@ -13,12 +16,12 @@ function handshakeUnder(brake: HandshakeBrake): Handshake & { isReading: boolean
 }
 
 test('after four steps of handshakes the others wait for the next turn', async () => {
-  const brake = new HandshakeBrake();
+  const brake = new HandshakeThrottle();
   const handshake = handshakeUnder(brake);
   for (let turn = 0; turn < 2; turn++) {
     for (let step = 0; step < 4; step++) {
       expect(handshake.isReading).toBe(true);
-      brake.noteStep();
+      brake.recordStep();
     }
     expect(handshake.isReading).toBe(false);
     await nextTurn();
@@ -26,9 +29,9 @@ test('after four steps of handshakes the others wait for the next turn', async (
 });
 
 test('a connection whose handshake has ended reads at once, and is left to its owner afterwards', async () => {
-  const brake = new HandshakeBrake();
+  const brake = new HandshakeThrottle();
   const handshake = handshakeUnder(brake);
-  for (let step = 0; step < 4; step++) brake.noteStep();
+  for (let step = 0; step < 4; step++) brake.recordStep();
   brake.remove(handshake);
   expect(handshake.isReading).toBe(true);
   handshake.stopReading();

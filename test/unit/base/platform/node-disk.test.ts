@@ -72,7 +72,7 @@ describe('an open file', () => {
     let syncs = 0;
     for (const [i, piece] of pieces.entries()) {
       file.write(Buffer.from(piece), (error) => written.push(error === null ? i : -1));
-      if (i % 300 === 299) file.syncAside?.((error) => (syncs += error === null ? 1 : NaN));
+      if (i % 300 === 299) file.syncConcurrently?.((error) => (syncs += error === null ? 1 : NaN));
     }
     await done((callback) => file.sync(callback));
     expect(syncs).toBe(2);

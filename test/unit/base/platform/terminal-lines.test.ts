@@ -1,13 +1,13 @@
 /** The line editor of a terminal: hints, completion, history and the entered lines. */
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { TypedLines } from '../../../../src/base/platform/node/terminal-lines.js';
+import { TerminalLines } from '../../../../src/base/platform/node/terminal-lines.js';
 
 const GREY_HINT = (text: string): string => `\x1b7\x1b[90m${text}\x1b[0m\x1b8`;
 
 let stdin: PassThrough;
 let stdout: PassThrough & { columns: number };
-let lines: TypedLines;
+let lines: TerminalLines;
 let shown: string;
 
 beforeEach(() => {
@@ -15,7 +15,7 @@ beforeEach(() => {
   stdout = Object.assign(new PassThrough(), { columns: 40 });
   shown = '';
   stdout.on('data', (chunk: Buffer) => (shown += chunk.toString()));
-  lines = new TypedLines(
+  lines = new TerminalLines(
     {
       history: ['earlier'],
       complete: (line) => ['GET', 'GETDEL'].filter((name) => name.toLowerCase().startsWith(line)),

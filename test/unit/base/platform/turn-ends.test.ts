@@ -1,13 +1,13 @@
 import { beforeEach, expect, it } from 'vitest';
-import { TurnEnds } from '../../../../src/base/platform/node/turn-ends.js';
+import { EndOfTurnScheduler } from '../../../../src/base/platform/node/end-of-turn.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';
 
-let ends: TurnEnds;
+let ends: EndOfTurnScheduler;
 let immediates: (() => void)[];
 
 beforeEach(() => {
   immediates = [];
-  ends = new TurnEnds((callback) => immediates.push(callback));
+  ends = new EndOfTurnScheduler((callback) => immediates.push(callback));
 });
 
 function read(work: () => void, sizeBytes = 100): void {

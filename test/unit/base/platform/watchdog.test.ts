@@ -10,11 +10,11 @@ const LIMIT_MS = 20_000;
 test('the pulse goes on while the main thread is blocked, and its file is removed afterwards', async () => {
   const { disk, processes, clock } = createNodePlatform();
   const folder = mkdtempSync(join(tmpdir(), 'vedette-watchdog-'));
-  const [path, pulsePath] = ['stall', 'pulse'].map((name) => join(folder, name));
+  const [path, heartbeatPath] = ['stall', 'pulse'].map((name) => join(folder, name));
   const errors: Error[] = [];
   const watchdog = new ThreadWatchdog({
     path,
-    pulsePath,
+    heartbeatPath,
     periodMs: 20,
     onError: (error) => errors.push(error),
   });
@@ -23,12 +23,12 @@ test('the pulse goes on while the main thread is blocked, and its file is remove
     rmSync(folder, { recursive: true });
   });
   const versions = new Set<string | null>();
-  watchdog.setPulsing(true);
+  watchdog.setHeartbeating(true);
   for (const endMs = clock.monotonicMs() + LIMIT_MS; versions.size < 5 && clock.monotonicMs() < endMs;) {
-    versions.add(disk.versionSync(pulsePath));
+    versions.add(disk.versionSync(heartbeatPath));
     processes.blockingSleep(10);
   }
-  watchdog.setPulsing(false);
-  await expect.poll(() => existsSync(pulsePath), { timeout: LIMIT_MS }).toBe(false);
+  watchdog.setHeartbeating(false);
+  await expect.poll(() => existsSync(heartbeatPath), { timeout: LIMIT_MS }).toBe(false);
   expect([versions.size, existsSync(path), errors]).toEqual([5, false, []]);
 });

@@ -6,7 +6,7 @@ import {
   compareBytes,
   isWord,
   quoteBytes,
-  splitWords,
+  splitArgs,
   textFromBytes,
   toLowerAscii,
   toUpperAscii,
@@ -67,7 +67,7 @@ describe('quoting', () => {
   test('splitting into words reverses quoting', () => {
     fc.assert(
       fc.property(fc.array(bytes, { maxLength: 5 }), (words) => {
-        expect(splitWords(words.map(quoteBytes).join(' '))).toEqual(words);
+        expect(splitArgs(words.map(quoteBytes).join(' '))).toEqual(words);
       }),
     );
   });
@@ -93,7 +93,7 @@ describe('splitting into words', () => {
     ['"a"b', null],
     ["'a'b", null],
     ['"a""b"', null],
-  ])('%j is split into %j', (line, words) => expect(splitWords(line)).toEqual(words));
+  ])('%j is split into %j', (line, words) => expect(splitArgs(line)).toEqual(words));
 
   test('splitting into words never throws', () => {
     const hostile = fc.string({
@@ -102,7 +102,7 @@ describe('splitting into words', () => {
     });
     fc.assert(
       fc.property(hostile, (line) => {
-        const words = splitWords(line);
+        const words = splitArgs(line);
         if (words !== null) expect(words.join('').length).toBeLessThanOrEqual(line.length);
       }),
     );

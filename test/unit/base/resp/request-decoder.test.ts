@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Decoded, RequestDecoder } from '../../../../src/base/resp/request-decoder.js';
 import { Request } from '../../../../src/base/resp/request.js';
-import { LONGEST_STRING_BYTES } from '../../../../src/base/resp/string-limits.js';
+import { MAX_STRING_BYTES } from '../../../../src/base/resp/string-limits.js';
 
 interface Outcome {
   readonly commands: string[][];
@@ -218,8 +218,8 @@ describe('large bulks', () => {
   });
 
   test('a bulk string longer than any string is skipped without using memory, and its command must be refused', () => {
-    expect(LONGEST_STRING_BYTES).toBe(constants.MAX_STRING_LENGTH);
-    const length = LONGEST_STRING_BYTES + 1;
+    expect(MAX_STRING_BYTES).toBe(constants.MAX_STRING_LENGTH);
+    const length = MAX_STRING_BYTES + 1;
     const decoder = new RequestDecoder();
     const before = process.memoryUsage().arrayBuffers;
     decoder.feed(Buffer.from(`*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$${length}\r\n`, 'latin1'));

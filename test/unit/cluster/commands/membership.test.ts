@@ -25,7 +25,7 @@ describe('MEET', () => {
   it('begins a handshake, by default with the port + 10000 as the bus port', () => {
     expect(cluster('MEET', '127.0.0.1', 7005)).toBe('OK');
     expect(cluster('MEET', '::1', 7005, 9000)).toBe('OK');
-    expect(node.actions.asked).toEqual(['meet 127.0.0.1 7005 17005', 'meet ::1 7005 9000']);
+    expect(node.actions.requestedActions).toEqual(['meet 127.0.0.1 7005 17005', 'meet ::1 7005 9000']);
   });
 
   it('refuses invalid addresses, host names included', () => {
@@ -40,7 +40,7 @@ describe('MEET', () => {
     expect(cluster('MEET', '127.0.0.1', 7005, 17005, 1)).toEqual(
       errorReply("ERR unknown subcommand or wrong number of arguments for 'MEET'. Try CLUSTER HELP."),
     );
-    expect(node.actions.asked).toEqual([]);
+    expect(node.actions.requestedActions).toEqual([]);
   });
 });
 
@@ -48,7 +48,7 @@ describe('FORGET', () => {
   it('removes a node, and replies OK for a node that was removed before', () => {
     expect(cluster('FORGET', other.id)).toBe('OK');
     expect(cluster('FORGET', other.id)).toBe('OK');
-    expect(node.actions.asked).toEqual([`forget ${other.id}`]);
+    expect(node.actions.requestedActions).toEqual([`forget ${other.id}`]);
   });
 
   it('refuses to remove the node itself and its master', () => {
@@ -64,7 +64,7 @@ describe('FORGET', () => {
 describe('REPLICATE', () => {
   it('makes an empty node a replica of a master', () => {
     expect(cluster('REPLICATE', other.id)).toBe('OK');
-    expect(node.actions.asked).toEqual([`replicate ${other.id}`]);
+    expect(node.actions.requestedActions).toEqual([`replicate ${other.id}`]);
   });
 
   it('refuses a master with slots or keys', () => {
@@ -110,7 +110,11 @@ describe('FAILOVER', () => {
     expect(cluster('FAILOVER')).toEqual(down);
     expect(cluster('FAILOVER', 'force')).toBe('OK');
     expect(cluster('FAILOVER', 'TAKEOVER')).toBe('OK');
-    expect(node.actions.asked).toEqual(['fail over: coordinated', 'fail over: force', 'fail over: takeover']);
+    expect(node.actions.requestedActions).toEqual([
+      'fail over: coordinated',
+      'fail over: force',
+      'fail over: takeover',
+    ]);
   });
 
   it('accepts a loss of writes only with FORCE and TAKEOVER', () => {
@@ -119,7 +123,10 @@ describe('FAILOVER', () => {
     expect(cluster('FAILOVER', 'FORCE', 'ACCEPT-LOSS')).toBe('OK');
     expect(cluster('FAILOVER', 'takeover', 'accept-loss')).toBe('OK');
     expect(cluster('FAILOVER', 'ACCEPT-LOSS')).toEqual(errorReply('ERR syntax error'));
-    expect(node.actions.asked).toEqual(['fail over: force accept loss', 'fail over: takeover accept loss']);
+    expect(node.actions.requestedActions).toEqual([
+      'fail over: force accept loss',
+      'fail over: takeover accept loss',
+    ]);
   });
 });
 
@@ -129,7 +136,7 @@ describe('RESET', () => {
     expect(cluster('RESET', 'SOFT')).toBe('OK');
     expect(cluster('RESET', 'hard')).toBe('OK');
     expect(cluster('RESET', 'foo')).toEqual(errorReply('ERR syntax error'));
-    expect(node.actions.asked).toEqual(['soft reset', 'soft reset', 'hard reset']);
+    expect(node.actions.requestedActions).toEqual(['soft reset', 'soft reset', 'hard reset']);
   });
 
   it('deletes the dataset of a replica, never that of a master', () => {
@@ -195,13 +202,13 @@ describe('DEBUG', () => {
     expect(client.call('DEBUG', 'CLUSTERLINK')).toEqual(
       errorReply("ERR unknown subcommand or wrong number of arguments for 'CLUSTERLINK'. Try DEBUG HELP."),
     );
-    expect(node.actions.asked).toEqual([`kill links to ${other.id}`]);
+    expect(node.actions.requestedActions).toEqual([`kill links to ${other.id}`]);
   });
 
   it('drops messages of the bus', () => {
     expect(client.call('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', 3)).toBe('OK');
     expect(client.call('DEBUG', 'DROP-CLUSTER-PACKET-FILTER', -1)).toBe('OK');
-    expect(node.actions.asked).toEqual(['drop messages of type 3', 'drop messages of type null']);
+    expect(node.actions.requestedActions).toEqual(['drop messages of type 3', 'drop messages of type null']);
   });
 });
 

@@ -103,7 +103,7 @@ describe('PUBLISH and SPUBLISH', () => {
       expect(client.call('PUBLISH', 'news', 'x')).toBe(1);
       expect(client.call('SPUBLISH', 'foo', 'y')).toBe(0);
     });
-    expect(node.actions.asked).toEqual(['publish news x', 'publish foo y to the shard']);
+    expect(node.actions.requestedActions).toEqual(['publish news x', 'publish foo y to the shard']);
     expect(propagated).toEqual([]);
   });
 });

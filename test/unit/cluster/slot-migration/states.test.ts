@@ -8,7 +8,7 @@ import {
 } from '../../../../src/cluster/slot-migration/export-state.js';
 import {
   grantLimitMs,
-  refusalToTake,
+  acquisitionBlocker,
   type GrantFacts,
 } from '../../../../src/cluster/slot-migration/import-state.js';
 import { formatProgress, parseProgress } from '../../../../src/cluster/slot-migration/progress-text.js';
@@ -75,11 +75,11 @@ describe('the target', () => {
     isMaster: true,
     isServing: true,
     isSourceOwner: true,
-    problem: null,
+    error: null,
   };
 
   it('takes slots that were granted in time', () => {
-    expect(refusalToTake(facts)).toBeNull();
+    expect(acquisitionBlocker(facts)).toBeNull();
   });
 
   it.each<[string, Partial<GrantFacts>]>([
@@ -88,9 +88,9 @@ describe('the target', () => {
     ['not the owner', { isSourceOwner: false }],
     ['does not have everything', { state: 'receiving-snapshot' }],
     ['too late', { elapsedMs: 501 }],
-    ['OOM', { problem: 'a command was refused: OOM' }],
+    ['OOM', { error: 'a command was refused: OOM' }],
   ])('refuses, and says why: %s', (reason, change) => {
-    expect(refusalToTake({ ...facts, ...change })).toContain(reason);
+    expect(acquisitionBlocker({ ...facts, ...change })).toContain(reason);
   });
 
   it('has less time than the node timeout, and at most a second', () => {

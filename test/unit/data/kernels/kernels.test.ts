@@ -24,7 +24,7 @@ import { RdbInput } from '../../../../src/data/rdb/input.js';
 import { ListpackBuilder } from '../../../../src/data/rdb/listpack-builder.js';
 import { decompressLzf } from '../../../../src/data/rdb/lzf.js';
 import { RdbOutput } from '../../../../src/data/rdb/output.js';
-import { beginLoad, loadWhole } from '../../../../src/data/value-types/index.js';
+import { beginLoad, loadFast } from '../../../../src/data/value-types/index.js';
 
 const powers = [0, 7, 12, 15, 23, 31, 32, 48, 53, 63].map((bits) => 1n << BigInt(bits));
 const tens = Array.from({ length: 20 }, (_, exponent) => 10n ** BigInt(exponent));
@@ -242,7 +242,7 @@ it.each<[ValueTypeCode, fc.Arbitrary<(string | number)[]>]>([
         const input = new RdbInput();
         input.append(output.take());
         const whole = new DetachedValue(TypeCode.None, limits);
-        if (!loadWhole(type, whole, input)) return;
+        if (!loadFast(type, whole, input)) return;
         loaded++;
         input.rewind(0);
         const { value, step } = beginLoad(type, input.version, limits);

@@ -21,7 +21,7 @@ it('may be the same for two keys, which a dictionary still distinguishes', () =>
   const dictionary = new ByteDictionary(seed);
   const [first, second] = pair.map((key) => Buffer.from(key));
   for (const key of [first, second]) {
-    dictionary.place(key, 0, key.length, 0);
+    dictionary.findOrAdd(key, 0, key.length, 0);
     expect(dictionary.isNew).toBe(true);
   }
   expect(dictionary.remove(first, 0, first.length)).toBe(true);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { SlabMemory } from '../../../../src/data/keyspace/store/slab-memory.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/seeded-random.js';
 
-const LARGEST_SHARED_BYTES = 32 * 1024;
+const MAX_SHARED_BYTES = 32 * 1024;
 
 describe('the memory of records', () => {
   test('never overlaps, and is given back when blocks of one size end and another size begins', () => {
@@ -11,7 +11,7 @@ describe('the memory of records', () => {
     const blocks = new Map<number, { readonly sizeBytes: number; readonly mark: number }>();
     let faults = 0;
     for (let round = 0; round < 6; round++) {
-      const largest = [64, 1200, LARGEST_SHARED_BYTES, 200_000, 300, 2_000_000][round];
+      const largest = [64, 1200, MAX_SHARED_BYTES, 200_000, 300, 2_000_000][round];
       let bytes = 0;
       while (bytes < 5_000_000) {
         const sizeBytes = 8 + random.integer(largest);
@@ -40,7 +40,7 @@ describe('the memory of records', () => {
 test('every size gets a block that is large enough, and large blocks fill their page', () => {
   const memory = new SlabMemory();
   const inPage = (sizeBytes: number): number => Math.floor(65_536 / sizeBytes);
-  for (let sizeBytes = 8; sizeBytes <= LARGEST_SHARED_BYTES; sizeBytes += 8) {
+  for (let sizeBytes = 8; sizeBytes <= MAX_SHARED_BYTES; sizeBytes += 8) {
     const blockBytes = memory.sizeOf(memory.allocate(sizeBytes));
     expect(blockBytes).toBeGreaterThanOrEqual(sizeBytes);
     if (sizeBytes > 2048) expect(inPage(blockBytes)).toBe(inPage(sizeBytes));

@@ -15,7 +15,7 @@ class Texts {
   }
 
   set(key: string, value: string): boolean {
-    const address = this.bytes.place(Buffer.from(key, 'latin1'), 0, key.length, value.length);
+    const address = this.bytes.findOrAdd(Buffer.from(key, 'latin1'), 0, key.length, value.length);
     const { entries } = this.bytes;
     entries.bytesOf(address).latin1Write(value, entries.valueStart(address), value.length);
     return this.bytes.isNew;

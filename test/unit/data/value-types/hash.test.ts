@@ -10,7 +10,7 @@ import { runToEnd } from '../../../../src/engine/persistence/rdb/value-writing.j
 import { ValueTypeCode, type WritableRdbVersion } from '../../../../src/data/rdb/format.js';
 import { RdbInput } from '../../../../src/data/rdb/input.js';
 import { RdbOutput } from '../../../../src/data/rdb/output.js';
-import { Hash, LATEST_MS } from '../../../../src/data/value-types/hash/hash.js';
+import { Hash, MAX_EXPIRE_TIME_MS } from '../../../../src/data/value-types/hash/hash.js';
 import { HASH } from '../../../../src/data/value-types/hash/type.js';
 import { beginLoad } from '../../../../src/data/value-types/index.js';
 
@@ -68,7 +68,7 @@ describe('the handle of a hash', () => {
       { weight: 1, arbitrary: fc.constantFrom(0, 64, 65, 248, 249, 255, 9000).map((n) => 'v'.repeat(n)) },
     ),
     atMs: fc.oneof(
-      fc.constantFrom(NEVER, NEVER, 1, LATEST_MS),
+      fc.constantFrom(NEVER, NEVER, 1, MAX_EXPIRE_TIME_MS),
       fc.integer({ min: 1, max: 9 }),
       fc.integer({ min: 1, max: 2 ** 45 }),
     ),
@@ -219,7 +219,7 @@ describe('a hash with expire times in a snapshot', () => {
 
   it('gets the latest time of Redis for a later one of Valkey', () => {
     const value = loaded(ValueTypeCode.ValkeyHashWithExpiry, hex('01 0161 c001 ffffffffffffff7f'));
-    expect(contentsOf(value).get('a')).toEqual(['1', LATEST_MS]);
+    expect(contentsOf(value).get('a')).toEqual(['1', MAX_EXPIRE_TIME_MS]);
   });
 
   it.each([

@@ -1,7 +1,7 @@
 /** The ACL command, and the effects of access rules on clients. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { ConfigFileError, type ConfigLine } from '../../../../src/base/config/errors.js';
-import { splitWords } from '../../../../src/base/resp/ascii.js';
+import { splitArgs } from '../../../../src/base/resp/ascii.js';
 import { errorReply } from '../../../support/resp.js';
 import { TestServer, type TestClient } from '../../../support/test-server.js';
 
@@ -315,7 +315,7 @@ test('LOAD and SAVE fail when no ACL file is configured', () => {
 
 describe('user lines of the configuration', () => {
   const line = (...words: string[]): ConfigLine => ({
-    words: ['user', ...words],
+    args: ['user', ...words],
     text: words.join(' '),
     lineNumber: 1,
     includedFrom: null,
@@ -362,7 +362,7 @@ describe('user lines of the configuration', () => {
     const text = users?.lines.find((each) => each.text.startsWith('user app '))?.text ?? '';
     const described = server.server.acl.find('app')?.describe();
     admin.call('acl', 'deluser', 'app');
-    server.server.acl.loadAtStart([line(...(splitWords(text) ?? []).slice(1))]);
+    server.server.acl.loadAtStart([line(...(splitArgs(text) ?? []).slice(1))]);
     expect(described).toContain("~it's:*");
     expect(server.server.acl.find('app')?.describe()).toBe(described);
   });

@@ -8,7 +8,7 @@ import {
 import { ServerConfig } from '../../../../src/base/config/server-config.js';
 import { composeDataServer } from '../../../../src/instance/launch/data-server.js';
 import { composeSentinelServer } from '../../../../src/instance/launch/sentinel-server.js';
-import type { ServiceParts } from '../../../../src/instance/launch/service.js';
+import type { ServiceDependencies } from '../../../../src/instance/launch/service.js';
 import { createLogger } from '../../../../src/base/log/logger.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import type { Command } from '../../../../src/engine/server/dispatch/command.js';
@@ -85,7 +85,7 @@ describe('the notation', () => {
 /** Every command and subcommand of a data server and of a sentinel. */
 function declaredCommands(): Command[] {
   const platform = new VirtualWorld().createProcess('commands');
-  const parts: ServiceParts = {
+  const parts: ServiceDependencies = {
     platform,
     config: new ServerConfig(platform.processes),
     log: createLogger({ platform, level: 'warning', file: '', role: 'M', format: 'redis' }),

@@ -14,7 +14,7 @@ function serverWithConfig(directives: Record<string, string> = {}): TestServer {
 /** Makes CONFIG SET port asynchronous; the returned function completes it. */
 function slowPort(owner: TestServer): (problem: string | null) => void {
   let settle: (problem: string | null) => void = () => undefined;
-  owner.server.config.applyWith(['port'], (_changed, done) => (settle = done), { takesTime: true });
+  owner.server.config.applyWith(['port'], (_changed, done) => (settle = done), { isAsync: true });
   return (problem) => settle(problem);
 }
 

@@ -1,6 +1,6 @@
 /** The faults of Redis 7.2 that Redis 8.8 and Valkey 9.1 have fixed, where the differential tests do not reach them. */
 import { describe, expect, it } from 'vitest';
-import { LOAD_EVICTABLE } from '../../../../src/base/resp/observers.js';
+import { LOAD_EVICTABLE } from '../../../../src/base/resp/well-known-names.js';
 import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { startPair } from '../../../support/replication-world.js';
 import type { TestReply } from '../../../support/resp.js';

@@ -133,8 +133,8 @@ describe('LATENCY', () => {
     const { latencyMonitor } = server.server;
     latencyMonitor.thresholdMs = 1;
     const secondsNow = Math.floor(server.nowMs / 1000);
-    latencyMonitor.note('command', 300, server.nowMs - 2000);
-    latencyMonitor.note('command', 100, server.nowMs - 1000);
+    latencyMonitor.record('command', 300, server.nowMs - 2000);
+    latencyMonitor.record('command', 100, server.nowMs - 1000);
     expect(client.call('latency', 'latest')).toEqual([['command', secondsNow - 1, 100, 300]]);
     expect(client.call('latency', 'history', 'command')).toEqual([
       [secondsNow - 2, 300],

@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_ENCODING_LIMITS } from '../../../../src/data/keyspace/encoding-limits.js';
 import { RdbReader } from '../../../../src/engine/persistence/rdb/reader.js';
 import { requestOf } from '../../../../src/base/resp/command-writer.js';
-import { LONGEST_STRING_BYTES, LONGEST_VALUE_BYTES } from '../../../../src/base/resp/string-limits.js';
+import { MAX_STRING_BYTES, MAX_VALUE_BYTES } from '../../../../src/base/resp/string-limits.js';
 import { Scripting } from '../../../../src/engine/scripting/scripting.js';
 import { stringCommands } from '../../../../src/data/value-types/string/type.js';
 import { errorReply } from '../../../support/resp.js';
@@ -49,8 +49,8 @@ describe('a value longer than any JavaScript string', () => {
 
   it('a value cannot exceed the maximum size of a Buffer, even if proto-max-bulk-len is greater', () => {
     const client = new TestServer({ 'proto-max-bulk-len': '1024gb' }).connect();
-    expect(client.call('SETRANGE', 'k', LONGEST_VALUE_BYTES, 'x')).toEqual(TOO_LONG);
-    expect(client.call('SETBIT', 'k', LONGEST_VALUE_BYTES * 8, 1)).toEqual(OUT_OF_RANGE);
+    expect(client.call('SETRANGE', 'k', MAX_VALUE_BYTES, 'x')).toEqual(TOO_LONG);
+    expect(client.call('SETBIT', 'k', MAX_VALUE_BYTES * 8, 1)).toEqual(OUT_OF_RANGE);
     expect(client.call('EXISTS', 'k')).toBe(0);
   });
 
@@ -86,7 +86,7 @@ describe('an argument longer than any JavaScript string', () => {
   it('a command with a too long argument is refused, also in a transaction, and the connection stays open', () => {
     const server = new TestServer();
     const client = server.connect();
-    sendSet(client, 'k', LONGEST_STRING_BYTES + 1);
+    sendSet(client, 'k', MAX_STRING_BYTES + 1);
     expect(client.replies()).toEqual([TOO_LONG]);
     expect(client.call('MULTI')).toBe('OK');
     sendSet(client, 'k', 512 * MIB);

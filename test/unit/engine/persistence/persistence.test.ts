@@ -387,7 +387,7 @@ describe('loading at start', () => {
 
   it('function libraries of a loaded snapshot are part of the next one', () => {
     const before = new Fixture();
-    before.persistence.snapshots.takeFunctions(['#!lua name=lib\n']);
+    before.persistence.snapshots.installFunctions(['#!lua name=lib\n']);
     before.call('SAVE');
     const after = restarted();
     after.load();

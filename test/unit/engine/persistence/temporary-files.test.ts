@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { removeLeftoversAtStart } from '../../../../src/instance/launch/leftovers.js';
+import { removeTemporaryFilesAtStart } from '../../../../src/instance/launch/temporary-files.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
 import { LOG_DIRECTORY, LoggedServer } from '../../../support/logged-server.js';
 
@@ -110,7 +110,7 @@ describe('a log that is switched on in the directory of an earlier log', () => {
 
 describe('the temporary files of a killed server', () => {
   function cleanUp(server: LoggedServer): void {
-    removeLeftoversAtStart(server.test.server, server.persistence.temporaryPrefixes);
+    removeTemporaryFilesAtStart(server.test.server, server.persistence.temporaryPrefixes);
   }
 
   it.each([

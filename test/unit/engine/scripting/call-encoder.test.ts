@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../../../src/base/resp/command-writer.js';
 import { UNSHARED_BUFFERS } from '../../../../src/base/resp/shared-buffer.js';
-import { CallEncoder, mostCallBytes } from '../../../../src/engine/scripting/call-encoder.js';
+import { CallEncoder, maxCallBytes } from '../../../../src/engine/scripting/call-encoder.js';
 import { argumentBytes } from '../../../../src/engine/scripting/result-writer.js';
 import type { Command } from '../../../../src/engine/server/dispatch/command.js';
 
@@ -22,7 +22,7 @@ function check(encoder: CallEncoder, values: (string | number)[], site = 0): voi
     stack,
     1,
     values.length,
-    mostCallBytes(stack, 1, values.length),
+    maxCallBytes(stack, 1, values.length),
     site,
   );
   const words = values.map((value) => argumentBytes(value)!);

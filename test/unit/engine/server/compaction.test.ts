@@ -13,7 +13,7 @@ let client: TestClient;
 
 beforeEach(() => {
   server = new TestServer({ 'enable-debug-command': 'yes' });
-  server.server.compaction.ownProcess();
+  server.server.compaction.manageProcessMemory();
   client = server.connect();
 });
 afterEach(() => useRegions(null));

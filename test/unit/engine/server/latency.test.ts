@@ -48,19 +48,19 @@ describe('a histogram', () => {
 describe('the latency monitor', () => {
   test('the monitor records nothing while it is off, and nothing below its threshold', () => {
     const monitor = new LatencyMonitor();
-    monitor.note('command', 1000, 0);
+    monitor.record('command', 1000, 0);
     monitor.thresholdMs = 100;
-    monitor.note('command', 99, 0);
+    monitor.record('command', 99, 0);
     expect(monitor.events.size).toBe(0);
   });
 
   test('the monitor keeps the longest sample of each second, and the overall maximum', () => {
     const monitor = new LatencyMonitor();
     monitor.thresholdMs = 100;
-    monitor.note('command', 300, 5000);
-    monitor.note('command', 500.7, 5900);
-    monitor.note('command', 200, 5950);
-    monitor.note('command', 100, 6000);
+    monitor.record('command', 300, 5000);
+    monitor.record('command', 500.7, 5900);
+    monitor.record('command', 200, 5950);
+    monitor.record('command', 100, 6000);
     const event = monitor.events.get('command');
     expect(event?.samples).toEqual([
       { atSeconds: 5, latencyMs: 500 },
@@ -73,7 +73,7 @@ describe('the latency monitor', () => {
   test('the monitor keeps 160 samples of an event', () => {
     const monitor = new LatencyMonitor();
     monitor.thresholdMs = 1;
-    for (let i = 0; i < 200; i++) monitor.note('command', 10, i * 1000);
+    for (let i = 0; i < 200; i++) monitor.record('command', 10, i * 1000);
     expect(monitor.events.get('command')?.samples[0]?.atSeconds).toBe(40);
     expect(monitor.events.get('command')?.samples).toHaveLength(160);
   });
@@ -81,8 +81,8 @@ describe('the latency monitor', () => {
   test('one event or all events can be reset', () => {
     const monitor = new LatencyMonitor();
     monitor.thresholdMs = 1;
-    monitor.note('command', 10, 0);
-    monitor.note('expire-cycle', 10, 0);
+    monitor.record('command', 10, 0);
+    monitor.record('expire-cycle', 10, 0);
     expect(monitor.reset('nosuch')).toBe(false);
     expect(monitor.reset('command')).toBe(true);
     expect(monitor.resetAll()).toBe(1);

@@ -1,6 +1,6 @@
 /** An overloaded server, with clients on sockets and on a proxy's shared link. */
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { OBSERVER_NAME } from '../../../../src/base/resp/observers.js';
+import { OBSERVER_NAME } from '../../../../src/base/resp/well-known-names.js';
 import type { Client } from '../../../../src/engine/server/clients/client.js';
 import { WatchedServer } from '../../../../src/proxy/servers/watched-server.js';
 import { patch } from '../../../simulation/mutations/patch.js';
@@ -194,7 +194,7 @@ describe('the write of a client that has closed', () => {
   test('runs before its cleanup if the proxy cannot announce the close', () => {
     const applied = patch(
       WatchedServer,
-      'noteMode',
+      'updateMode',
       (noteMode) =>
         function (this: WatchedServer, info) {
           Object.defineProperty(this, 'sharesLinks', { get: () => false, set: () => undefined });

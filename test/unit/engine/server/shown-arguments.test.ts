@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import {
   truncateArgument,
   formatForMonitor,
-} from '../../../../src/engine/server/statistics/shown-arguments.js';
+} from '../../../../src/engine/server/statistics/argument-truncation.js';
 
 describe("a command in MONITOR's output", () => {
   test('a command is shown completely, with quotes', () => {

@@ -1,12 +1,12 @@
 /** Scripts of events in which the servers of a durable group have moved, restarted or lost their master. */
 import { describe, expect, it } from 'vitest';
-import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import type { VoterStatus } from '../../../../src/failover/durable/voter-status.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
-import { storedTerm } from '../../../../src/failover/durable/history.js';
-import { PassedOverCampaign } from '../../../../src/failover/durable/policies/directed.js';
-import type { AskResult } from '../../../../src/failover/durable/steps.js';
-import { DEFERRAL_MS } from '../../../../src/failover/durable/times.js';
-import { answerOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
+import { storedTerm } from '../../../../src/failover/durable/history-position.js';
+import { PassedOverCampaign } from '../../../../src/failover/durable/policies/directed-policy.js';
+import type { PollResult } from '../../../../src/failover/durable/machine-types.js';
+import { DEFERRAL_MS } from '../../../../src/failover/durable/timeouts.js';
+import { responseOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 
 const SAVED = { kind: 'persisted', error: null } as const;
@@ -16,7 +16,7 @@ const ELSEWHERE = { host: 'elsewhere', port: 1 };
 const MASTER = { host: 'master', port: 1 };
 
 /** Answers the questions of the last output. The hosts without a result are unreachable. */
-function answerAll(server: DrivenMachine, results: Record<string, AskResult>): void {
+function answerAll(server: DrivenMachine, results: Record<string, PollResult>): void {
   for (const { poll, address } of server.actions('ask'))
     server.send({ kind: 'answered', poll, address, result: results[address.host] ?? 'unreachable' });
 }
@@ -34,9 +34,9 @@ function lookAround(server: DrivenMachine): void {
 
 /** Wins an election with the vote of `other`. */
 function win(replica: ReturnType<typeof startReplica>): void {
-  const other = answerOf(2, replica.record);
+  const other = responseOf(2, replica.record);
   replica.send(ORDER);
-  replica.answer('other', other);
+  replica.respond('other', other);
   answerAll(replica, { other: { ...other, promised: replica.actions('ask')[0]!.term } });
   replica.send(SAVED);
   expect(replica.actions('campaign-ended')).toMatchObject([{ refusal: null }]);
@@ -48,7 +48,7 @@ describe('a candidate also asks', () => {
     const further = [3, 4].map((number) => ({ id: memberId(number), host: `new-${number}`, port: 1 }));
     const later = { ...replica.record, version: 2, members: [...replica.record.members, ...further] };
     replica.send(ORDER);
-    answerAll(replica, { other: answerOf(2, later) });
+    answerAll(replica, { other: responseOf(2, later) });
     expect(askedHosts(replica)).toEqual(expect.arrayContaining(['new-3', 'new-4']));
   });
 
@@ -56,11 +56,11 @@ describe('a candidate also asks', () => {
     const { record, machine } = startReplica();
     const server = new DrivenMachine({ master: MASTER });
     server.start({ saved: machine.member.persistent });
-    const recovering = { isRecovering: true, history: server.machine.answer(server).history };
+    const recovering = { isRecovering: true, history: server.machine.status(server).history };
     server.send(ORDER);
     answerAll(server, {
-      master: { ...answerOf(0, record), ...recovering, visitors: [ELSEWHERE] },
-      other: { ...answerOf(2, record), ...recovering },
+      master: { ...responseOf(0, record), ...recovering, visitors: [ELSEWHERE] },
+      other: { ...responseOf(2, record), ...recovering },
     });
     expect(askedHosts(server)).toContain('elsewhere');
   });
@@ -108,12 +108,12 @@ describe('the winner of an election', () => {
     server.start();
     server.send({ kind: 'record-received', record });
     server.send(SAVED);
-    const [master, other] = [answerOf(0, record), answerOf(2, record)];
+    const [master, other] = [responseOf(0, record), responseOf(2, record)];
     server.send(ORDER);
     const [first, ...rest] = server
       .actions('ask')
       .toSorted((a, b) => b.address.host.localeCompare(a.address.host));
-    server.send({ kind: 'answered', ...first!, result: server.machine.answer(server) });
+    server.send({ kind: 'answered', ...first!, result: server.machine.status(server) });
     server.send({ kind: 'answered', ...rest[0]!, result: other });
     const promised = server.actions('ask')[0]!.term;
     answerAll(server, { master: { ...master, promised }, other: { ...other, promised } });
@@ -140,7 +140,7 @@ describe('a master', () => {
     const master = new DrivenMachine();
     master.start();
     master.send(SAVED);
-    const replica = { ...answerOf(1, master.machine.member.record), promised: LATER_TERM };
+    const replica = { ...responseOf(1, master.machine.member.record), promised: LATER_TERM };
     master.send({ kind: 'replica-introduced', replica });
     master.nowMs += 2000;
     return master;
@@ -164,7 +164,7 @@ describe('a replica', () => {
     const replica = startReplica();
     const [master, ...others] = replica.record.members;
     const record = { ...replica.record, version: 2, members: [{ ...master!, host: '' }, ...others] };
-    replica.send({ kind: 'master-introduced', master: { ...answerOf(0, record), isMaster: true } });
+    replica.send({ kind: 'master-introduced', master: { ...responseOf(0, record), isMaster: true } });
     expect(replica.send({ kind: 'record-received', record }).persist?.record?.members[0]).toEqual(master);
   });
 
@@ -174,7 +174,7 @@ describe('a replica', () => {
     replica.send({ kind: 'candidate-seen', address: ELSEWHERE });
     lookAround(replica);
     answerAll(replica, {});
-    replica.answer('elsewhere', { ...answerOf(2, record), isMaster: true });
+    replica.respond('elsewhere', { ...responseOf(2, record), isMaster: true });
     expect(replica.actions('follow')).toMatchObject([{ master: ELSEWHERE }]);
   });
 
@@ -198,7 +198,7 @@ describe('a replica', () => {
 
   it('repeats a handshake during which its master was elected, to learn when its copy is whole', () => {
     const replica = startReplica();
-    const master = { ...answerOf(2, replica.record), isFollowing: true };
+    const master = { ...responseOf(2, replica.record), isFollowing: true };
     replica.send({ kind: 'handshake-begun' }, { master: { host: 'other', port: 1 } });
     replica.send({ kind: 'master-introduced', master });
     for (const kind of ['dataset-discarded', 'synchronised'] as const) replica.send({ kind });
@@ -217,7 +217,7 @@ describe('a replica', () => {
 
   it('with its own timer waits only for a time for a longer copy that does not win', () => {
     const replica = startReplica();
-    const other = { ...answerOf(2, replica.record), history: { term: replica.record.term, offset: 200 } };
+    const other = { ...responseOf(2, replica.record), history: { term: replica.record.term, offset: 200 } };
     replica.send({ kind: 'look' }, { electionTimeoutMs: 1000 });
     lookAround(replica);
     answerAll(replica, { other });
@@ -234,10 +234,10 @@ describe('a replica', () => {
     successor.send({ kind: 'dataset-discarded' });
     successor.send({ kind: 'synchronised' }, { isEmpty: false });
     const replica = startReplica();
-    const other = { ...answerOf(2, replica.record), isRestored: true };
+    const other = { ...responseOf(2, replica.record), isRestored: true };
     replica.send({ kind: 'look' }, { priority: 1 });
     lookAround(replica);
-    answerAll(replica, { master: successor.machine.answer(successor), other });
+    answerAll(replica, { master: successor.machine.status(successor), other });
     expect(replica.machine.isCampaigning).toBe(true);
   });
 });
@@ -245,14 +245,14 @@ describe('a replica', () => {
 describe('a group that others direct elects a master without their order', () => {
   const earlier = recordOf(2, 1);
   const record: GroupRecord = { ...earlier, term: { number: 2, owner: memberId(0) } };
-  const other = answerOf(2, record);
+  const other = responseOf(2, record);
 
-  function needsMaster(own: number, peers: GroupAnswer[], wiped: number[] = []): boolean {
+  function needsMaster(own: number, peers: VoterStatus[], wiped: number[] = []): boolean {
     const { machine, facts } = new DrivenMachine({ master: MASTER });
     const step = { nowMs: 0, facts, policy: machine.policyFor(facts), actions: [] };
     return new PassedOverCampaign(machine).isNeeded(step, {
       record,
-      own: answerOf(own, record),
+      self: responseOf(own, record),
       peers,
       wiped: wiped.map(memberId),
     });
@@ -263,11 +263,11 @@ describe('a group that others direct elects a master without their order', () =>
   });
 
   it('if they may know only a master of an earlier term', () => {
-    expect(needsMaster(1, [{ ...answerOf(2, earlier), isMaster: true }])).toBe(true);
+    expect(needsMaster(1, [{ ...responseOf(2, earlier), isMaster: true }])).toBe(true);
   });
 
   it('if they may know only a deposed master of an earlier term', () => {
-    expect(needsMaster(1, [{ ...answerOf(2, earlier), isIncumbent: true }])).toBe(true);
+    expect(needsMaster(1, [{ ...responseOf(2, earlier), isIncumbent: true }])).toBe(true);
   });
 
   it('if they have chosen a replica that is behind', () => {
@@ -277,16 +277,21 @@ describe('a group that others direct elects a master without their order', () =>
   });
 
   it('if the master is empty and the other replica has just restarted', () => {
-    expect(needsMaster(1, [answerOf(7, null), { ...other, isRestored: true }], [0])).toBe(true);
+    expect(needsMaster(1, [responseOf(7, null), { ...other, isRestored: true }], [0])).toBe(true);
   });
 
   it('if the recorded master has become a replica, and the others have just restarted', () => {
     const { machine, facts } = new DrivenMachine({ master: MASTER, masterSilentMs: 0 });
     const step = { nowMs: 0, facts, policy: machine.policyFor(facts), actions: [] };
-    machine.timer.noteMaster(0);
+    machine.timer.onMasterFound(0);
     const peers = [{ ...other, isRestored: true }];
     expect(
-      new PassedOverCampaign(machine).isNeeded(step, { record, own: answerOf(0, record), peers, wiped: [] }),
+      new PassedOverCampaign(machine).isNeeded(step, {
+        record,
+        self: responseOf(0, record),
+        peers,
+        wiped: [],
+      }),
     ).toBe(true);
   });
 });
@@ -294,7 +299,7 @@ describe('a group that others direct elects a master without their order', () =>
 it('an empty server that has met the group begins no other one when it is promoted', () => {
   const server = new DrivenMachine({ master: MASTER });
   server.start();
-  server.send({ kind: 'replica-introduced', replica: answerOf(1, recordOf(2, 1)) });
+  server.send({ kind: 'replica-introduced', replica: responseOf(1, recordOf(2, 1)) });
   server.send(ORDER);
   expect(server.actions('campaign-ended')).toMatchObject([{ refusal: expect.any(String) }]);
 });
@@ -305,7 +310,7 @@ describe('a member answers for its former id', () => {
     const { id } = replica.machine.member;
     for (const acknowledgements of [0, 1]) replica.send({ kind: 'look' }, { acknowledgements });
     replica.send({ kind: 'record-received', record: replica.record });
-    expect(replica.machine.answer(replica).inheritedIds).toEqual([id]);
+    expect(replica.machine.status(replica).inheritedIds).toEqual([id]);
   });
 
   it('after a restart without durable mode', () => {
@@ -313,6 +318,6 @@ describe('a member answers for its former id', () => {
     const server = new DrivenMachine({ master: MASTER, acknowledgements: 0 }, 'restarted');
     server.start({ saved: member.persistent });
     server.send({ kind: 'look' }, { acknowledgements: 1 });
-    expect(server.machine.answer(server).formerIds).toEqual([member.id]);
+    expect(server.machine.status(server).formerIds).toEqual([member.id]);
   });
 });

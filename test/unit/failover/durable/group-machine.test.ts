@@ -1,10 +1,14 @@
 /** Scripts of events for the state machine of a durable group: what it saves before it speaks. */
 import { describe, expect, it } from 'vitest';
-import { formatAnswer, type GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import { formatVoterStatus, type VoterStatus } from '../../../../src/failover/durable/voter-status.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
-import type { AskResult, ReplicaLink, Start } from '../../../../src/failover/durable/steps.js';
-import { STALL_MS } from '../../../../src/failover/durable/times.js';
-import { answerOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
+import type {
+  PollResult,
+  ReplicaLink,
+  StartupState,
+} from '../../../../src/failover/durable/machine-types.js';
+import { STALL_MS } from '../../../../src/failover/durable/timeouts.js';
+import { responseOf, DrivenMachine, startReplica } from '../../../support/driven-machine.js';
 import { memberId } from '../../../support/durable-world.js';
 
 const SAVED = { kind: 'persisted', error: null } as const;
@@ -21,8 +25,8 @@ describe('a replica with its own timer', () => {
     replica.send({ kind: 'look' }, { electionTimeoutMs: 3000, isLinkUp: false, masterSilentMs: 3000 });
     replica.nowMs += 1000;
     replica.send({ kind: 'look' });
-    const master = answerOf(0, replica.record);
-    replica.answer('master', { ...master, isMaster: true, hasLostMaster: true, priority: 0 });
+    const master = responseOf(0, replica.record);
+    replica.respond('master', { ...master, isMaster: true, hasLostMaster: true, priority: 0 });
     // The third member is silent, so the poll lasts.
     replica.nowMs += 500;
     replica.send({ kind: 'look' }, isLinkUp ? { isLinkUp, masterSilentMs: 0 } : {});
@@ -65,12 +69,12 @@ describe('a candidate', () => {
     const replica = startReplica();
     replica.send({ kind: 'campaign', request: 1, cause: 'ordered' });
     const [{ poll, address }] = replica.actions('ask');
-    replica.answer('other', answerOf(2, replica.record));
+    replica.respond('other', responseOf(2, replica.record));
     const [, vote] = replica.actions('ask');
     replica.send(SAVED);
-    replica.send({ kind: 'answered', poll, address, result: answerOf(0, replica.record) });
+    replica.send({ kind: 'answered', poll, address, result: responseOf(0, replica.record) });
     expect(replica.actions('campaign-ended')).toEqual([]);
-    const result = { ...answerOf(2, replica.record), promised: vote.term };
+    const result = { ...responseOf(2, replica.record), promised: vote.term };
     replica.send({ kind: 'answered', poll: vote.poll, address: vote.address, result });
     expect(replica.actions('campaign-ended')).toMatchObject([{ refusal: null }]);
   });
@@ -88,9 +92,9 @@ describe('a candidate', () => {
   it('loses despite enough votes if it cannot save its own promise', () => {
     const replica = startReplica();
     replica.send({ kind: 'campaign', request: 1, cause: 'ordered' });
-    replica.answer('other', answerOf(2, replica.record));
+    replica.respond('other', responseOf(2, replica.record));
     const [{ term }] = replica.actions('ask');
-    replica.answer('other', { ...answerOf(2, replica.record), promised: term });
+    replica.respond('other', { ...responseOf(2, replica.record), promised: term });
     expect(replica.actions('campaign-ended')).toEqual([]);
     replica.send(FAILED);
     expect(replica.actions('campaign-ended')).toMatchObject([{ refusal: CANNOT_SAVE }]);
@@ -101,7 +105,7 @@ describe('a candidate', () => {
     replica.send({ kind: 'campaign', request: 1, cause: 'master-failed' }, { isClusterNode: true });
     for (const { poll, address } of replica.actions('ask')) {
       const isMaster = address.host === 'master';
-      const result = { ...answerOf(isMaster ? 0 : 2, replica.record), isMaster, cannotSave: true };
+      const result = { ...responseOf(isMaster ? 0 : 2, replica.record), isMaster, cannotSave: true };
       replica.send({ kind: 'answered', poll, address, result });
     }
     expect(replica.actions('campaign-ended')[0].refusal).toContain('too few members can write');
@@ -116,26 +120,26 @@ describe('a candidate', () => {
     replica.nowMs += 800;
     replica.send({ kind: 'look' });
     expect(replica.actions('campaign-ended')).toEqual([]);
-    const answer = answerOf(2, replica.record);
+    const answer = responseOf(2, replica.record);
     const result = { ...answer, history: { ...answer.history, offset: 200 } };
     replica.send({ kind: 'answered', poll, address, result });
     expect(replica.machine.wakeAtMs).toBe(startMs + 1600);
   });
 
   describe('whose peer is recovering too', () => {
-    function answerPreVote(server: DrivenMachine, peer: GroupAnswer, away: AskResult): void {
+    function answerPreVote(server: DrivenMachine, peer: VoterStatus, away: PollResult): void {
       for (const { poll, address } of server.actions('ask'))
         server.send({ kind: 'answered', poll, address, result: address.host === 'master' ? peer : away });
     }
 
-    function askTwice(secondResult: (record: GroupRecord) => AskResult): DrivenMachine {
+    function askTwice(secondResult: (record: GroupRecord) => PollResult): DrivenMachine {
       const before = startReplica();
       const record = { ...before.record, version: before.record.version + 1, away: [memberId(2)] };
       before.send({ kind: 'record-received', record });
       const server = new DrivenMachine({ master: { host: 'master', port: 1 } });
       server.start({ saved: before.machine.member.persistent });
-      const { history } = server.machine.answer(server);
-      const peer = { ...answerOf(0, record), isRecovering: true, history };
+      const { history } = server.machine.status(server);
+      const peer = { ...responseOf(0, record), isRecovering: true, history };
       server.send({ kind: 'campaign', request: 1, cause: 'ordered' });
       answerPreVote(server, peer, 'refused');
       expect(server.actions('fence')).toEqual([]);
@@ -146,7 +150,7 @@ describe('a candidate', () => {
     }
 
     it('yields to a longer copy that does not count, and starts a moment later', () => {
-      const server = askTwice((record) => ({ ...answerOf(2, record), isRecovering: true }));
+      const server = askTwice((record) => ({ ...responseOf(2, record), isRecovering: true }));
       expect(server.actions('campaign-ended')).toMatchObject([
         { refusal: 'another member (22222222) has more of the data' },
       ]);
@@ -168,7 +172,7 @@ describe('a candidate', () => {
 describe('a server that has given its promise during a handshake', () => {
   function synchronise(event: 'master' | 'successor', term: typeof LATER_TERM): DrivenMachine {
     const server = startReplica();
-    const other = { ...answerOf(2, server.record), isMaster: event === 'master' };
+    const other = { ...responseOf(2, server.record), isMaster: event === 'master' };
     server.send({ kind: 'handshake-begun' });
     if (event === 'master') server.send({ kind: 'master-introduced', master: other });
     else server.send({ kind: 'successor-introduced', successor: other });
@@ -199,7 +203,7 @@ it.each([
   (hasSnapshot, count) => {
     const server = startReplica();
     server.send({ kind: 'handshake-begun' });
-    server.send({ kind: 'successor-introduced', successor: answerOf(2, server.record) });
+    server.send({ kind: 'successor-introduced', successor: responseOf(2, server.record) });
     if (hasSnapshot) server.send({ kind: 'dataset-discarded' });
     server.send({ kind: 'synchronised' });
     server.send({
@@ -217,7 +221,7 @@ it('a master appends a change of members only when the change is on disk', () =>
   master.send(SAVED);
   const replica: ReplicaLink = {
     link: 1,
-    introduction: answerOf(1, null),
+    introduction: responseOf(1, null),
     hasCheckedMaster: true,
     address: { host: 'replica', port: 1 },
     isOnline: true,
@@ -240,7 +244,7 @@ it('a master appends a change of members only when the change is on disk', () =>
 });
 
 describe('the id of a server', () => {
-  function restart({ machine }: DrivenMachine, found: Partial<Start> = {}): DrivenMachine {
+  function restart({ machine }: DrivenMachine, found: Partial<StartupState> = {}): DrivenMachine {
     const after = new DrivenMachine({ master: { host: 'master', port: 1 } }, `after ${machine.member.id}`);
     after.start({ saved: machine.member.persistent, ...found });
     return after;
@@ -249,7 +253,7 @@ describe('the id of a server', () => {
   it('outlives a restart without data, after which the server is recovering', () => {
     const first = startReplica();
     const second = restart(first);
-    expect(second.machine.answer(second)).toMatchObject({
+    expect(second.machine.status(second)).toMatchObject({
       id: first.machine.member.id,
       formerIds: [],
       isRecovering: true,
@@ -263,14 +267,14 @@ describe('the id of a server', () => {
       replica.send({ kind: 'handshake-begun' });
       replica.send({ kind: 'dataset-discarded' });
     }
-    expect(replica.machine.answer(replica)).toMatchObject({ id, isRecovering: true, history: { offset: 0 } });
+    expect(replica.machine.status(replica)).toMatchObject({ id, isRecovering: true, history: { offset: 0 } });
   });
 
   it('is given up with each copy of its file, and the server tells all former ones', () => {
     const first = startReplica();
     const second = restart(first, { isFileCopied: true });
     const third = restart(second, { isFileCopied: true });
-    expect(JSON.parse(formatAnswer(third.machine.answer(third)))).toMatchObject({
+    expect(JSON.parse(formatVoterStatus(third.machine.status(third)))).toMatchObject({
       formerId: second.machine.member.id,
       formerIds: [second.machine.member.id, first.machine.member.id],
     });

@@ -1,12 +1,12 @@
 /** When the master of a durable group changes its record, and whom it asks meanwhile. */
 import { describe, expect, it } from 'vitest';
-import type { GroupAnswer } from '../../../../src/failover/durable/answer.js';
+import type { VoterStatus } from '../../../../src/failover/durable/voter-status.js';
 import type { GroupRecord } from '../../../../src/failover/durable/group-record.js';
 import { Leader } from '../../../../src/failover/durable/leader.js';
 import { Poller } from '../../../../src/failover/durable/poll.js';
-import type { ReplicaLink, ServerFacts, Step } from '../../../../src/failover/durable/steps.js';
-import { SILENCE_MS } from '../../../../src/failover/durable/times.js';
-import { answerOf, DrivenMachine } from '../../../support/driven-machine.js';
+import type { ReplicaLink, ServerFacts, Step } from '../../../../src/failover/durable/machine-types.js';
+import { REPLICA_SILENCE_MS } from '../../../../src/failover/durable/timeouts.js';
+import { responseOf, DrivenMachine } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 
 const addressOf = (number: number) => ({ host: `host-${number}`, port: 1 });
@@ -20,7 +20,7 @@ class Master {
   /** What differs from a sound link, by the number of each linked replica. */
   readonly links = new Map<number, Partial<ReplicaLink>>();
   /** The answers to its polls, by host. Other hosts are silent. */
-  readonly answers = new Map<string, GroupAnswer>();
+  readonly answers = new Map<string, VoterStatus>();
   readonly polls: { host: string; atMs: number }[] = [];
   readonly member = new DrivenMachine().machine.member;
   readonly leader: Leader;
@@ -74,7 +74,7 @@ class Master {
     const { offset } = this.facts;
     const replicas = [...this.links].map(([number, changes]) => ({
       link: number,
-      introduction: { ...answerOf(number, null) },
+      introduction: { ...responseOf(number, null) },
       hasCheckedMaster: true,
       address: addressOf(number),
       isOnline: true,
@@ -94,11 +94,12 @@ class Master {
     for (const action of step.actions) {
       if (action.do === 'append') {
         this.facts = { ...this.facts, offset: this.facts.offset + 100 };
-        this.leader.noteAppended(this.facts.offset);
+        this.leader.onAppended(this.facts.offset);
       } else if (action.do === 'ask') {
         const answer = this.answers.get(action.address.host);
         this.polls.push({ host: action.address.host, atMs: this.nowMs });
-        if (answer !== undefined) this.poller.take(step, action.poll, action.address, answer, undefined);
+        if (answer !== undefined)
+          this.poller.onResponse(step, action.poll, action.address, answer, undefined);
       }
     }
     if (this.member.saves.beginWrite(this.nowMs)) this.member.saves.endWrite(true, this.nowMs);
@@ -108,7 +109,7 @@ class Master {
 describe('an absent member', () => {
   it('has been away since its silence began, although its link is open', () => {
     const master = new Master(3).link(1, 2);
-    master.links.set(2, { silentMs: SILENCE_MS });
+    master.links.set(2, { silentMs: REPLICA_SILENCE_MS });
     expect(master.settle().leader.record.away).toEqual([memberId(2)]);
   });
 
@@ -153,7 +154,7 @@ describe('a higher setting is not recorded', () => {
 });
 
 describe('a replica that returns under a new id', () => {
-  const introduction = { ...answerOf(7, null), formerIds: [memberId(1)] };
+  const introduction = { ...responseOf(7, null), formerIds: [memberId(1)] };
 
   it('does not count twice while the link of its former process seems to be up', () => {
     const master = new Master(3).link(1, 2);
@@ -179,7 +180,7 @@ it('a master keeps a retired id while a record without it would need an absent m
 it('a master notices that the machine of a new member was replaced during the change of members', () => {
   const { members } = new Master(2).leader.record;
   const master = new Master(3, { acknowledgements: 2, former: { acknowledgements: 1, members } });
-  master.answers.set('host-2', answerOf(7, null));
+  master.answers.set('host-2', responseOf(7, null));
   master.link(1).links.set(7, { address: addressOf(2) });
   master.advance(2000);
   expect(master.memberIds).toEqual([0, 1, 7].map(memberId));
@@ -188,7 +189,7 @@ it('a master notices that the machine of a new member was replaced during the ch
 describe('beside a witness', () => {
   function withWitness(): Master {
     const master = new Master(3, { witnesses: [memberId(2)] }, { witness: addressOf(2) });
-    master.answers.set('host-2', { ...answerOf(2, master.leader.record), isWitness: true });
+    master.answers.set('host-2', { ...responseOf(2, master.leader.record), isWitness: true });
     return master.link(1);
   }
 

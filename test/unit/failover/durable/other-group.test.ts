@@ -1,8 +1,8 @@
 /** What a witness and a replica do when they meet the master of another group. */
 import { describe, expect, it } from 'vitest';
-import { followingRefusal } from '../../../../src/failover/durable/following.js';
+import { followingRefusal } from '../../../../src/failover/durable/follow-rules.js';
 import { newWitness, witnessAfter } from '../../../../src/failover/durable/witness.js';
-import { answerOf } from '../../../support/driven-machine.js';
+import { responseOf } from '../../../support/driven-machine.js';
 import { memberId, recordOf } from '../../../support/durable-world.js';
 
 const OWN = { ...recordOf(2, 1), term: { number: 5, owner: memberId(0) } };
@@ -27,9 +27,9 @@ describe('a witness', () => {
 });
 
 it.each([
-  ['other-group', { ...answerOf(0, OTHER), isMaster: true }],
+  ['other-group', { ...responseOf(0, OTHER), isMaster: true }],
   ['no-durable-group', null],
 ])('only a replica that may have acknowledged writes refuses to follow: %s', (refusal, master) => {
-  expect(followingRefusal(answerOf(1, OWN), master)).toBe(refusal);
-  expect(followingRefusal(answerOf(6, OWN), master)).toBeNull();
+  expect(followingRefusal(responseOf(1, OWN), master)).toBe(refusal);
+  expect(followingRefusal(responseOf(6, OWN), master)).toBeNull();
 });

@@ -13,14 +13,14 @@ const KEYS = ['{a}', '{b}', '{c}', '{d}'];
 afterEach(() => vi.restoreAllMocks());
 
 it('they keep their bytes across redirections and failovers, and release their buffers', () => {
-  const take = vi.spyOn(BufferPool.prototype, 'take');
+  const take = vi.spyOn(BufferPool.prototype, 'acquire');
   const cluster = new ProxiedCluster({ knobs: { sharedBufferBytes: 4096 }, socketBufferBytes: 16_384 });
   cluster.untilDurable();
   const client = cluster.connect();
   const otherMaster = (): string => cluster.masters.find((name) => name !== cluster.ownerOf('{a}'))!;
   const faults = [
     () => undefined,
-    () => cluster.moveWhole('{a}', otherMaster()),
+    () => cluster.moveAtomically('{a}', otherMaster()),
     () => cluster.world.kill(cluster.ownerOf('{a}')),
   ];
   for (const fault of faults) {

@@ -8,7 +8,7 @@ import {
   useRegions,
 } from '../../../../src/data/keyspace/store/blocks.js';
 import { LongBytes } from '../../../../src/data/keyspace/store/long-bytes.js';
-import { Regions, SMALLEST_REGION_BYTES } from '../../../../src/data/keyspace/store/regions.js';
+import { Regions, MIN_REGION_BYTES } from '../../../../src/data/keyspace/store/regions.js';
 import { Backlog } from '../../../../src/replication/backlog.js';
 import { BlockPool } from '../../../../src/replication/block-pool.js';
 import { START } from '../../../../src/replication/identity.js';
@@ -97,9 +97,5 @@ it('a block pool prepares no more blocks than the backlog can use', () => {
 
 it('a block above the largest class lies in a buffer that the C library returns to the system', () => {
   const block = allocateBlock(20 * MIB);
-  expect([block.length, block.buffer.byteLength, regions.usedBytes]).toEqual([
-    20 * MIB,
-    SMALLEST_REGION_BYTES,
-    0,
-  ]);
+  expect([block.length, block.buffer.byteLength, regions.usedBytes]).toEqual([20 * MIB, MIN_REGION_BYTES, 0]);
 });

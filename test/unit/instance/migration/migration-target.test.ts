@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimulatedSentinels } from '../../../simulator/world/simulated-sentinels.js';
 import { encodeCommands } from '../../../../src/base/resp/command-writer.js';
-import { updateCommand, type MigrationRecord } from '../../../../src/instance/migration/record.js';
+import { updateCommand, type MigrationRecord } from '../../../../src/instance/migration/migration-record.js';
 
 function target(...directives: string[]) {
   const world = new SimulatedSentinels();

@@ -327,7 +327,7 @@ it('no secret reaches a replica, and the state after a command that is sent agai
   for (const name of [MASTER, REPLICA]) world.call(name, 'CONFIG', 'SET', 'masterauth', 'hidden-word');
   const { snapshots } = world.service(REPLICA).persistence;
   group.sendWithoutReplies('CONFIG GET masterauth', 'AUHT hidden-word', 'SELECT 1', 'INCR n');
-  const recorded = [...snapshots.ownFields.values()].map((field) => field()).join();
+  const recorded = [...snapshots.auxFields.values()].map((field) => field()).join();
   expect(recorded).toContain('+OK');
   expect(recorded).not.toContain('hidden-word');
   expect(group.failOver()).toEqual([['masterauth', 'hidden-word'], 'ERR', 'OK', 1]);

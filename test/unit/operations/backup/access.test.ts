@@ -1,20 +1,20 @@
 /** The users and settings in the backups of simulated members. */
 import { generateX25519Identity } from 'age-encryption';
 import { beforeEach, expect, it } from 'vitest';
-import { decodeAccess } from '../../../../src/operations/backup/format/access.js';
+import { decodeAccess } from '../../../../src/operations/backup/format/users-and-settings.js';
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
 import { decryptor, encryptor } from '../../../../src/base/platform/node/storage/age.js';
 import { PASSWORD, ServedWorld, type ServedOptions } from '../../../simulator/serve/served-world.js';
 import { accessFields } from '../../../../src/apps/vedette/backup/access-text.js';
-import { MemoryPlace } from '../../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { call, connect, formed } from '../../../support/served-calls.js';
 import { SimulatedBackups } from '../../../support/simulated-backups.js';
 
 let world: ServedWorld;
-let place: MemoryPlace;
+let place: MemoryBackupLocation;
 let backups: SimulatedBackups;
 beforeEach(() => {
-  [world, place] = [new ServedWorld(), new MemoryPlace()];
+  [world, place] = [new ServedWorld(), new MemoryBackupLocation()];
   backups = new SimulatedBackups(world.virtualWorld, place, { password: PASSWORD });
 });
 
@@ -37,8 +37,8 @@ function send(host: string, ...lines: string[]): void {
 async function encrypt(): Promise<void> {
   const opening = await decryptor([await generateX25519Identity()]);
   Object.assign(place, {
-    decryptor: backups.timeless(opening),
-    encryptor: backups.timeless(await encryptor(opening.publicKeys)),
+    decryptor: backups.withFrozenTime(opening),
+    encryptor: backups.withFrozenTime(await encryptor(opening.publicKeys)),
   });
 }
 

@@ -6,13 +6,13 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openArchive, readRestorable } from '../../../../src/operations/backup/format/catalog.js';
 import { sha256Of } from '../../../../src/operations/backup/format/documents.js';
-import { idOf, segmentName, snapshotName } from '../../../../src/operations/backup/format/names.js';
+import { idOf, segmentName, snapshotName } from '../../../../src/operations/backup/format/object-names.js';
 import { encodeSegment } from '../../../../src/operations/backup/format/segments.js';
 import { writeManifest, writeSnapshot } from '../../../../src/operations/backup/format/snapshots.js';
 import { overviewOf } from '../../../../src/operations/backup/listing/overview.js';
 import { Verification } from '../../../../src/operations/backup/listing/verification.js';
-import { openPlace } from '../../../../src/operations/backup/place.js';
-import type { Place } from '../../../../src/operations/backup/place.js';
+import { openLocation } from '../../../../src/operations/backup/backup-location.js';
+import type { BackupLocation } from '../../../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../../../src/operations/backup/restoring/archive-source.js';
 import { walk, type Dataset } from '../../../../src/operations/backup/restoring/dataset.js';
 import type { RawEntry } from '../../../../src/engine/persistence/rdb/entry-scanner.js';
@@ -29,14 +29,14 @@ const START_MS = Date.UTC(2020, 0, 1);
 const REPLID = 'a'.repeat(40);
 const platform = createNodePlatform();
 let directory: string;
-let place: Place;
+let place: BackupLocation;
 let archive: string;
 let offset: number;
 let warnings: string[];
 
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'vedette-archive-'));
-  place = await openPlace(withStorage(platform), directory);
+  place = await openLocation(withStorage(platform), directory);
   ({ archive } = await openArchive(platform, place, { kind: 'server', name: null }));
   [offset, warnings] = [0, []];
 });
@@ -267,5 +267,5 @@ it('a key of a moving slot counts once, from the earlier part, in chunks of any 
 });
 
 it('standard output is no place', async () => {
-  await expect(openPlace(withStorage(platform), '-')).rejects.toThrow('not a pipe');
+  await expect(openLocation(withStorage(platform), '-')).rejects.toThrow('not a pipe');
 });

@@ -1,7 +1,7 @@
 /** The rules of the format, on archives that the test writes into memory. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BackupError } from '../../../../src/operations/backup/errors.js';
-import { deleteExpired, writeIndexes } from '../../../../src/operations/backup/following/upkeep.js';
+import { deleteExpired, writeIndexes } from '../../../../src/operations/backup/following/maintenance.js';
 import { archiveClock } from '../../../../src/operations/backup/format/archive-clock.js';
 import {
   openArchive,
@@ -17,20 +17,20 @@ import {
   SEGMENTS,
   snapshotName,
   SNAPSHOTS,
-} from '../../../../src/operations/backup/format/names.js';
+} from '../../../../src/operations/backup/format/object-names.js';
 import { planRestore, readSteps } from '../../../../src/operations/backup/format/restore-plan.js';
 import { encodeSegment } from '../../../../src/operations/backup/format/segments.js';
 import { writeManifest, writeSnapshot } from '../../../../src/operations/backup/format/snapshots.js';
 import { timelineOf } from '../../../../src/operations/backup/format/timeline.js';
 import type { SegmentHeader, ShardState } from '../../../../src/operations/backup/format/types.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
-import { MemoryPlace } from '../../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 
 const machine = createNodePlatform();
-let place: MemoryPlace;
+let place: MemoryBackupLocation;
 let archive: string;
 beforeEach(async () => {
-  place = new MemoryPlace();
+  place = new MemoryBackupLocation();
   ({ archive } = await openArchive(machine, place, { kind: 'sentinel', name: 'group' }));
 });
 

@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { CheckpointLog } from '../../../../src/operations/backup/following/checkpoint-log.js';
 import { shardStates } from '../../../../src/operations/backup/following/shard-states.js';
 import type { NodeState } from '../../../../src/operations/backup/taking/server-state.js';
-import { withoutSessions } from '../../../../src/operations/backup/taking/without-sessions.js';
+import { withoutSessions } from '../../../../src/operations/backup/taking/strip-sessions.js';
 import { parseClusterNodes } from '../../../../src/client/cluster-nodes.js';
 import type { BackupReport } from '../../../../src/member/model/report.js';
 import { SnapshotFrame } from '../../../../src/engine/persistence/snapshot/snapshot-frame.js';
 import { addressingsOf, isExcepted } from '../../../../src/base/platform/node/storage/s3-settings.js';
 import { partBytes } from '../../../../src/base/platform/node/storage/s3.js';
-import { backupDuty } from '../../../../src/member/decisions/backup-duty.js';
+import { backupAssignment } from '../../../../src/member/decisions/backup-assignment.js';
 import { parseMemberName } from '../../../../src/member/model/member-list.js';
 
 describe('a checkpoint of a cluster', () => {
@@ -164,18 +164,23 @@ describe('the duty to back up', () => {
   });
 
   it('goes to the first member that answers, and stays with one that works', () => {
-    expect(backupDuty(member('b'), [member('c')])).toEqual({ kind: 'start', afterMs: 0 });
-    expect(backupDuty(member('b'), [member('a')])).toEqual({ kind: 'start', afterMs: 3000 });
-    expect(backupDuty(member('a'), [member('c', { runsSinceMs: 1 })])).toEqual({ kind: 'none' });
+    expect(backupAssignment(member('b'), [member('c')])).toEqual({ kind: 'start', afterMs: 0 });
+    expect(backupAssignment(member('b'), [member('a')])).toEqual({ kind: 'start', afterMs: 3000 });
+    expect(backupAssignment(member('a'), [member('c', { runsSinceMs: 1 })])).toEqual({ kind: 'none' });
   });
 
   it('goes to a second member while the first one fails, and ends for the younger of two that work', () => {
     const [older, younger] = [member('c', { runsSinceMs: 1 }), member('a', { runsSinceMs: 2 })];
-    expect(backupDuty(member('a'), [member('c', { runsSinceMs: 1, problem: 'down' })]).kind).toBe('relieve');
-    expect([backupDuty(older, [younger]).kind, backupDuty(younger, [older]).kind]).toEqual(['go-on', 'none']);
+    expect(backupAssignment(member('a'), [member('c', { runsSinceMs: 1, problem: 'down' })]).kind).toBe(
+      'relieve',
+    );
+    expect([backupAssignment(older, [younger]).kind, backupAssignment(younger, [older]).kind]).toEqual([
+      'go-on',
+      'none',
+    ]);
   });
 
   it('is done for each place while the members have different ones', () => {
-    expect(backupDuty(member('b'), [member('a', { place: 'old', runsSinceMs: 1 })]).kind).toBe('start');
+    expect(backupAssignment(member('b'), [member('a', { place: 'old', runsSinceMs: 1 })]).kind).toBe('start');
   });
 });

@@ -8,14 +8,14 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
 import { isMidRestore } from '../../../../src/operations/backup/format/snapshots.js';
-import { withPrivateKeys, withPublicKeys } from '../../../../src/operations/backup/keys.js';
+import { withPrivateKeys, withPublicKeys } from '../../../../src/operations/backup/encryption-keys.js';
 import { overviewOf } from '../../../../src/operations/backup/listing/overview.js';
 import { Verification } from '../../../../src/operations/backup/listing/verification.js';
-import { joined } from '../../../../src/operations/backup/place.js';
+import { joined } from '../../../../src/operations/backup/backup-location.js';
 import { createNodePlatform } from '../../../../src/base/platform/node/index.js';
 import { decryptor, encryptor } from '../../../../src/base/platform/node/storage/age.js';
 import { withStorage } from '../../../../src/base/platform/node/storage/index.js';
-import { MemoryPlace } from '../../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { needs } from '../../../support/programs.js';
 import { SentinelWorld, SERVER_PORT } from '../../../support/sentinel-world.js';
 import { SimulatedBackups, type Named } from '../../../support/simulated-backups.js';
@@ -62,7 +62,7 @@ it('a file that is changed or cut off is refused, also at the end of a chunk', a
 });
 
 it('invalid keys are refused, and no message has a private key', async () => {
-  const place = new MemoryPlace();
+  const place = new MemoryBackupLocation();
   const refusal = { code: 'KEY', message: expect.not.stringContaining('SECRET') };
   for (const text of [
     '',
@@ -79,17 +79,17 @@ it('invalid keys are refused, and no message has a private key', async () => {
 
 describe('an encrypted place', () => {
   let world: SentinelWorld;
-  let place: MemoryPlace;
+  let place: MemoryBackupLocation;
   let backups: SimulatedBackups;
   let source: Named;
   const encryptFor = async (...keys: string[]) =>
     Object.assign(place, {
-      encryptor: keys.length === 0 ? undefined : backups.timeless(await encryptor(keys)),
+      encryptor: keys.length === 0 ? undefined : backups.withFrozenTime(await encryptor(keys)),
     });
   const decryptWith = async (...keys: string[]) =>
-    Object.assign(place, { decryptor: backups.timeless(await decryptor(keys)) });
+    Object.assign(place, { decryptor: backups.withFrozenTime(await decryptor(keys)) });
   beforeEach(async () => {
-    [world, place] = [new SentinelWorld({ seed: 1 }), new MemoryPlace()];
+    [world, place] = [new SentinelWorld({ seed: 1 }), new MemoryBackupLocation()];
     backups = new SimulatedBackups(world.virtualWorld, place);
     world.startServer('a', null, []);
     world.advance(100);

@@ -5,7 +5,7 @@ import { abandonRestore } from '../../../../src/operations/backup/restoring/aban
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
 import { Servers } from '../../../../src/operations/backup/taking/servers.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';
-import { MemoryPlace } from '../../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { SentinelWorld, SERVER_PORT } from '../../../support/sentinel-world.js';
 import { SimulatedBackups, type Named } from '../../../support/simulated-backups.js';
 
@@ -32,7 +32,7 @@ function abandon(outcome: 'discard' | 'serve') {
 describe('a server with an interrupted restore', () => {
   beforeEach(async () => {
     const servers = (world = new SentinelWorld({ seed: 1 }));
-    backups = new SimulatedBackups(world.virtualWorld, new MemoryPlace());
+    backups = new SimulatedBackups(world.virtualWorld, new MemoryBackupLocation());
     servers.startServer('master', null, ['appendonly yes']);
     servers.startServer('replica', 'master');
     await backups.pass(6000);
@@ -102,7 +102,7 @@ describe('a server with an interrupted restore', () => {
 describe('a cluster with an interrupted restore', () => {
   beforeEach(async () => {
     world = ClusterWorld.of(2, 0, []);
-    backups = new SimulatedBackups(world.virtualWorld, new MemoryPlace());
+    backups = new SimulatedBackups(world.virtualWorld, new MemoryBackupLocation());
     target = { mode: 'cluster', seeds: [{ host: world.address('m2'), port: PORT }] };
     world.call('m1', 'SET', '{b}', '1');
     world.call('m2', 'SET', '{a}', '1');

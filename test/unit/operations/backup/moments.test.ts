@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseMoment } from '../../../../src/apps/vedette/backup/moments.js';
+import { parsePointInTime } from '../../../../src/apps/vedette/backup/point-in-time.js';
 
 const HOUR_MS = 3_600_000;
 const [SPRING_MS, AUTUMN_MS] = [Date.UTC(2031, 2, 30, 1), Date.UTC(2031, 9, 26, 1)];
@@ -34,7 +34,7 @@ describe('--until', () => {
     ],
     ...['1170m ago', '20310517T123000.000Z-9f3a61c2', '20310517T123000Z', '1936787400', '1936787400000'],
   ])('takes %j', (text) => {
-    expect(new Date(parseMoment(text, clock)).toISOString()).toBe('2031-05-17T12:30:00.000Z');
+    expect(new Date(parsePointInTime(text, clock)).toISOString()).toBe('2031-05-17T12:30:00.000Z');
   });
 
   it.each([
@@ -48,13 +48,13 @@ describe('--until', () => {
     '3 months ago',
     '12',
     '',
-  ])('refuses %j', (text) => expect(() => parseMoment(text, clock)).toThrow('It must be a time'));
+  ])('refuses %j', (text) => expect(() => parsePointInTime(text, clock)).toThrow('It must be a time'));
 
   it('names both meanings of a local time when the clocks change', () => {
-    expect(() => parseMoment('2031-10-26 02:30', clock)).toThrow(
+    expect(() => parsePointInTime('2031-10-26 02:30', clock)).toThrow(
       /ambiguous.*2031-10-26T02:30:00.000\+02:00 or 2031-10-26T02:30:00.000\+01:00/,
     );
-    expect(() => parseMoment('2031-03-30 02:30', clock)).toThrow('does not exist');
-    expect(parseMoment('2031-10-26 03:30', clock)).toBe(AUTUMN_MS + 1.5 * HOUR_MS);
+    expect(() => parsePointInTime('2031-03-30 02:30', clock)).toThrow('does not exist');
+    expect(parsePointInTime('2031-10-26 03:30', clock)).toBe(AUTUMN_MS + 1.5 * HOUR_MS);
   });
 });

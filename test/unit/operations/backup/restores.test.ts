@@ -2,26 +2,26 @@
 import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { BackupError } from '../../../../src/operations/backup/errors.js';
-import { deleteExpired } from '../../../../src/operations/backup/following/upkeep.js';
+import { deleteExpired } from '../../../../src/operations/backup/following/maintenance.js';
 import { readCatalog } from '../../../../src/operations/backup/format/catalog.js';
 import { MARKER_KEY } from '../../../../src/operations/backup/format/restore-marker.js';
 import { isMidRestore, systemOf, writeSnapshot } from '../../../../src/operations/backup/format/snapshots.js';
 import { overviewOf } from '../../../../src/operations/backup/listing/overview.js';
-import { readWhole } from '../../../../src/operations/backup/place.js';
+import { readAll } from '../../../../src/operations/backup/backup-location.js';
 import { archiveSource } from '../../../../src/operations/backup/restoring/archive-source.js';
 import { walk } from '../../../../src/operations/backup/restoring/dataset.js';
 import { PORT } from '../../../support/cluster-world.js';
-import { MemoryPlace } from '../../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { ReshardingWorld } from '../../../support/resharding.js';
 import { SentinelWorld, SERVER_PORT } from '../../../support/sentinel-world.js';
 import { SimulatedBackups, type Named } from '../../../support/simulated-backups.js';
 
 let world: SentinelWorld;
-let place: MemoryPlace;
+let place: MemoryBackupLocation;
 let backups: SimulatedBackups;
 let server: Named;
 beforeEach(() => {
-  [world, place] = [new SentinelWorld({ seed: 1 }), new MemoryPlace()];
+  [world, place] = [new SentinelWorld({ seed: 1 }), new MemoryBackupLocation()];
   backups = new SimulatedBackups(world.virtualWorld, place);
   world.startServer('master', null, ['rdbcompression no']);
   world.advance(100);
@@ -68,7 +68,7 @@ describe('a backup during an incomplete restore', () => {
     expect(await backUp()).toEqual([false]);
     world.call('master', 'SET', MARKER_KEY, '');
     await backUp();
-    const bytes = await readWhole(
+    const bytes = await readAll(
       place,
       (await place.list('snapshots/')).findLast((name) => name.endsWith('.rdb'))!,
     );

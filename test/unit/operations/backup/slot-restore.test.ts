@@ -7,7 +7,7 @@ import { sparedLosses } from '../../../../src/operations/backup/format/lineage.j
 import type { RestoreRequest } from '../../../../src/operations/backup/restoring/request.js';
 import { ownerOf } from '../../../simulator/run/slot-move.js';
 import { ClusterWorld, PORT } from '../../../support/cluster-world.js';
-import { MemoryPlace } from '../../../support/memory-place.js';
+import { MemoryBackupLocation } from '../../../support/memory-backup-location.js';
 import { SimulatedBackups, type Named } from '../../../support/simulated-backups.js';
 
 /** m1 has the slots of {b} and {c}, and m2 those of {a}. */
@@ -17,11 +17,11 @@ const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() retur
 const KEYS = ['{b}1', '{b}2', '{b}3', '{c}1'];
 
 let world: ClusterWorld;
-let place: MemoryPlace;
+let place: MemoryBackupLocation;
 let backups: SimulatedBackups;
 let cluster: Named;
 beforeEach(() => {
-  [world, place] = [ClusterWorld.of(2, 0, DIRECTIVES), new MemoryPlace()];
+  [world, place] = [ClusterWorld.of(2, 0, DIRECTIVES), new MemoryBackupLocation()];
   backups = new SimulatedBackups(world.virtualWorld, place);
   cluster = { mode: 'cluster', seeds: [{ host: world.address('m2'), port: PORT }] };
 });
@@ -206,7 +206,7 @@ test('single backups keep it too, and a restore asks for the time if nothing sho
 });
 
 test('a restore of the empty successor of a cluster is refused, and names the last restore point before the loss', async () => {
-  const lostPlace = new MemoryPlace();
+  const lostPlace = new MemoryBackupLocation();
   const lost = ClusterWorld.of(5, 0, DIRECTIVES);
   const archive = new SimulatedBackups(lost.virtualWorld, lostPlace);
   const source: Named = { mode: 'cluster', seeds: [{ host: lost.address('m1'), port: PORT }] };

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Disk } from '../../../../src/base/platform/platform.js';
 import { VirtualWorld, type FileSystem } from '../../../../src/base/platform/virtual/index.js';
-import { CheckFailed, LogCheck, type CheckOptions } from '../../../../src/operations/check/check-log.js';
+import { CheckFailed, AofCheck, type CheckOptions } from '../../../../src/operations/check/check-aof.js';
 import { LOG_DIRECTORY, LoggedServer, MANIFEST } from '../../../support/logged-server.js';
 
 const INCREMENT = `${LOG_DIRECTORY}/appendonly.aof.1.incr.aof`;
@@ -50,7 +50,7 @@ async function check(options: Partial<CheckOptions> = {}, path = MANIFEST): Prom
   output = '';
   const terminal = { print: (text: string) => void (output += text), confirm: () => Promise.resolve(true) };
   let isOver = false;
-  const checked = new LogCheck(platform, { fix: false, toTimestamp: null, ...options }, terminal)
+  const checked = new AofCheck(platform, { fix: false, toTimestamp: null, ...options }, terminal)
     .check(path)
     .then(
       () => true,

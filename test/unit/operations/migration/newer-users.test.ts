@@ -1,7 +1,7 @@
 /** A migration does not announce users that its target would refuse. */
 import { expect, test } from 'vitest';
 import type { Reply } from '../../../../src/client/reply.js';
-import { accessOfSource, isGap } from '../../../../src/operations/migration/source/access.js';
+import { accessOfSource, isGap } from '../../../../src/operations/migration/source/users-and-settings.js';
 import { withoutUnknownRules } from '../../../../src/operations/migration/target/unknown-rules.js';
 import { TestServer } from '../../../support/test-server.js';
 

@@ -1,7 +1,7 @@
 /** What `vedette status` prints: one finding for one cause, members by their names, and no command that needs editing. */
 import { describe, expect, test } from 'vitest';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
-import { damageFiles } from '../../../simulator/serve/damage.js';
+import { corruptFiles } from '../../../simulator/serve/file-corruption.js';
 import { MISTAKES } from '../../../simulator/serve/mistakes.js';
 import { Bench, NAME, type Layout } from '../../../simulation/verdict/bench.js';
 import { PASSWORD } from '../../../simulator/serve/served-world.js';
@@ -46,7 +46,7 @@ describe('vedette serve', () => {
     expect(status.members).toHaveLength(6);
 
     world.losePower('c');
-    world.until(() => world.notesOf('b').some((note) => note.includes('accept-loss')), LIMIT_MS);
+    world.until(() => world.conditionsOf('b').some((note) => note.includes('accept-loss')), LIMIT_MS);
     const { causes } = await statusAt(world, 'b');
     expect(causes).toMatchObject([
       { severity: 'down', title: 'a is down', commands: [] },
@@ -122,7 +122,7 @@ describe('vedette serve', () => {
     const [frozen, dead] = ['a', 'b', 'c'].filter((host) => host !== master);
     world.freeze(frozen);
     world.kill(dead);
-    world.until(() => world.notesOf(master).some((note) => note.includes('accept-loss')), LIMIT_MS);
+    world.until(() => world.conditionsOf(master).some((note) => note.includes('accept-loss')), LIMIT_MS);
     const status = await statusAt(world, master, [frozen]);
     expect(status.health).toBe('down');
     expect(flat(status)).toContain('the process hangs');
@@ -135,7 +135,7 @@ describe('vedette serve', () => {
     call(world, 'a', 'SET', 'key', 'late');
     world.advance(1500);
     for (const host of ['a', 'b']) world.kill(host);
-    for (const host of ['a', 'b']) damageFiles(world, host, /\.manifest$/);
+    for (const host of ['a', 'b']) corruptFiles(world, host, /\.manifest$/);
     for (const host of ['a', 'b', 'c']) world.start(host);
     world.advance(15_000);
     const status = await statusAt(world, 'c');

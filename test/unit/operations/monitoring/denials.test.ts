@@ -12,7 +12,7 @@ test.each([
   let sentCount = 0;
   const send = () => Promise.resolve(new ReplyError(`NOPERM ${++sentCount}`));
   for (let minute = 0; minute < 1000; minute++) {
-    await denials.ask(line.split(' '), send);
+    await denials.request(line.split(' '), send);
     world.advance(60_001);
   }
   expect(sentCount).toBe(expected);

@@ -1,7 +1,7 @@
 /** Single states of a group in virtual time: the findings name the true cause, and the checks of members do no harm. */
 import { expect, test } from 'vitest';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { Shell } from '../../../../src/operations/monitoring/model/advice/shell.js';
+import { AdviceWriter } from '../../../../src/operations/monitoring/model/advice/advice-writer.js';
 import { Bench, NAME, type Layout } from '../../../simulation/verdict/bench.js';
 
 function started(layout: Partial<Layout> = {}): Bench {
@@ -92,7 +92,7 @@ test.each([
 });
 
 test('a host name with blanks stays one word of a command', () => {
-  const shell = new Shell(['vedette-cli'], { mode: 'sentinel', byAddress: new Map() });
+  const shell = new AdviceWriter(['vedette-cli'], { mode: 'sentinel', byAddress: new Map() });
   expect(shell.at({ address: 'a -p b ; c:1' }, 'PING').line).toBe("vedette-cli -h 'a -p b ; c' -p 1 PING");
 });
 

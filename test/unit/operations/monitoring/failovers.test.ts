@@ -15,7 +15,7 @@ function step(timeMs: number, observer: string, event: Step['event'], master = '
 test('steps that come late or are forgotten change no count', async () => {
   const counters = new FailoverCounters();
   const valuesAfter = async (nowMs: number, steps: readonly Step[]) => {
-    counters.take(failoversOf(steps), nowMs);
+    counters.update(failoversOf(steps), nowMs);
     const metrics = await Promise.all(counters.metricsAt(nowMs).map((metric) => metric.get()));
     const [failovers, refusals, times] = metrics.map(({ values }) => values);
     const sums = times.filter((value) => 'metricName' in value && String(value.metricName).endsWith('_sum'));

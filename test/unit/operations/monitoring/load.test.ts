@@ -9,7 +9,7 @@ import { Scrape } from '../../../../src/operations/monitoring/web/metrics.js';
 import { makeHarmful } from '../../../simulator/faults/harmful-commands.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
 import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-target.js';
-import { askMembersLoad } from '../../../../src/apps/vedette/serve/members-load.js';
+import { fetchMembersLoad } from '../../../../src/apps/vedette/serve/members-load.js';
 import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';
 import { call, connect, formed, restart, THREE, untilReady } from '../../../support/served-calls.js';
@@ -21,7 +21,7 @@ async function readerOf(world: ServedWorld, hosts = THREE.members, showsKeys = t
   const survey = new Survey(process, {
     ...targetOfMembers(reports[0].list, { password: PASSWORD }, () => reports),
     serverCredentials: world.machine(hosts[0]).member!.observerLogin!,
-    askMembersLoad: () => askMembersLoad(process, [PASSWORD], reports),
+    queryMembersLoad: () => fetchMembersLoad(process, [PASSWORD], reports),
   });
   onTestFinished(() => survey.close());
   const status = assess(await settled(world, survey.readAll()), []);
@@ -40,13 +40,13 @@ function slowDown(world: ServedWorld, hosts = THREE.members): void {
 
 async function slowLogAt(world: ServedWorld, host: string, password = PASSWORD) {
   const process = world.virtualWorld.createProcess(`tool-${world.nowMs}`);
-  const asked = askMembersLoad(process, [password], [world.machine(host).member!.report]);
+  const asked = fetchMembersLoad(process, [password], [world.machine(host).member!.report]);
   return (await settled(world, asked)).slowLog?.map(({ words }) => words.join(' '));
 }
 
 test('the load names the command and the clients that take the time, and has the waits at all proxies', async () => {
   const world = formed();
-  const front = world.startFront('front', THREE);
+  const front = world.startSidecarProxy('front', THREE);
   world.until(() => front.isReady, 5000);
   slowDown(world);
   const shop = client(world, 'a', 'shop');

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { joinedSentences } from '../../../../src/base/text/format.js';
 import { parseMemberName } from '../../../../src/member/model/member-list.js';
 import { PASSWORD, type ServedWorld } from '../../../simulator/serve/served-world.js';
-import { firstReports } from '../../../../src/apps/vedette/serve/first-reports.js';
-import { MemberAccess } from '../../../../src/apps/vedette/serve/member-access.js';
+import { firstReports } from '../../../../src/apps/vedette/serve/member-discovery.js';
+import { MemberClient } from '../../../../src/apps/vedette/serve/member-client.js';
 import { settled, statusAt } from '../../../simulation/verdict/served-experiment.js';
 import { printed } from '../../../support/printed-status.js';
 import { call, formed, THREE } from '../../../support/served-calls.js';
@@ -63,7 +63,7 @@ test('a machine that has just lost power is down, and one that only this program
 test('the server of a member that hangs leads to the other members', async () => {
   const world = formed();
   world.machine('c').process.pause();
-  const access = new MemberAccess(world.virtualWorld.createProcess('status'), {
+  const access = new MemberClient(world.virtualWorld.createProcess('status'), {
     password: PASSWORD,
     timeout: 500,
   });

@@ -1,9 +1,13 @@
 /** The status promises no failure that a group would not survive, and gives no step that would harm it. */
 import { expect, test } from 'vitest';
-import { DISK_CHECK_MS, HEARTBEAT_MS } from '../../../../src/member/times.js';
+import { DISK_CHECK_MS, HEARTBEAT_MS } from '../../../../src/member/timeouts.js';
 import { assess } from '../../../../src/operations/monitoring/model/assess.js';
 import type { Status } from '../../../../src/operations/monitoring/model/status.js';
-import type { Answer, Reading, Readings } from '../../../../src/operations/monitoring/reading/reading.js';
+import type {
+  InstanceResponse,
+  Reading,
+  Readings,
+} from '../../../../src/operations/monitoring/reading/reading.js';
 import { scrapeTopology } from '../../../../src/operations/monitoring/web/metrics.js';
 import { targetOfMembers } from '../../../../src/operations/monitoring/reading/member-target.js';
 import { parseMemberName, shortName } from '../../../../src/member/model/member-list.js';
@@ -26,10 +30,13 @@ function edited(readings: Readings, edit: (reading: Reading) => Reading): Readin
   return { ...readings, byAddress: new Map([...readings.byAddress].map(([key, each]) => [key, edit(each)])) };
 }
 
-function withAnswers(readings: Readings, edit: (answer: Answer) => Partial<Answer>): Readings {
+function withAnswers(
+  readings: Readings,
+  edit: (answer: InstanceResponse) => Partial<InstanceResponse>,
+): Readings {
   return edited(readings, (each) => ({
     ...each,
-    answer: each.answer && { ...each.answer, ...edit(each.answer) },
+    response: each.response && { ...each.response, ...edit(each.response) },
   }));
 }
 
@@ -92,7 +99,7 @@ test('a former master whose server is loading is not to be restarted', async () 
   const world = formed({ ...THREE, directives });
   call(world, 'a', 'EVAL', "for i = 1, 1000 do redis.call('SET', i, i) end", '0');
   world.advance(1500);
-  world.killPart('a', 'server');
+  world.killComponent('a', 'server');
   world.advance(8000);
   const status = await statusAt(world, 'c');
   expect(status.causes).toMatchObject([{ title: 'A replica is loading its data', members: ['a'] }]);
@@ -101,13 +108,13 @@ test('a former master whose server is loading is not to be restarted', async () 
 
 test('a trial that is older than a member does not ask for rights', async () => {
   const readings = withAnswers(await readingsAt(formed(), 'a'), ({ checks }) => {
-    const own = new Map(checks.own);
+    const own = new Map(checks.selfChecks);
     if (own.has(''))
       own.set(
         '',
         own.get('')!.filter(({ subject }) => subject === 'file'),
       );
-    return { checks: { ...checks, own } };
+    return { checks: { ...checks, selfChecks: own } };
   });
   expect(assessed(readings).causes).toMatchObject([{ codes: ['unchecked'], advice: ['Check again.'] }]);
 });

@@ -143,7 +143,7 @@ test('a setting that a command has changed is one cause, and a memory limit is n
 test('a replica outside the list is no member, and changes no finding about the members', async () => {
   const world = formed();
   const lines = ['replicaof a 16379', 'masterauth secret', 'requirepass secret'];
-  world.parts.add({ name: 'x', host: 'x', kind: 'server', port: 6379, lines, logLevel: 'nothing' });
+  world.components.add({ name: 'x', host: 'x', kind: 'server', port: 6379, lines, logLevel: 'nothing' });
   world.advance(12_000);
   const { causes, served } = await statusAt(
     after(world, (each) => each.kill('c')),
@@ -178,7 +178,7 @@ test('a firewall before the ports for Sentinel clients changes no verdict', asyn
   const byAddress = new Map(readings.byAddress);
   const closing = (host: string) => {
     const address = `${host}:26379`;
-    byAddress.set(address, { ...byAddress.get(address)!, answer: null, problem });
+    byAddress.set(address, { ...byAddress.get(address)!, response: null, problem });
     const { health, groups, causes } = assess({ ...readings, byAddress }, ['vedette-cli']);
     expect(groups[0].verdict.health).toBe('healthy');
     expect(causes).toMatchObject([{ title: 'The port for Sentinel clients does not answer' }]);
@@ -247,6 +247,6 @@ test('an upgraded member is not told to take the settings of the earlier release
   const readings = await readingsAt(world, 'c');
   const titles = (): string[] => assess(readings, ['vedette-cli']).findings.map(({ title }) => title);
   expect(titles()).toContain('The setting maxmemory differs');
-  (readings.byAddress.get('a:16379')!.answer!.info as Map<string, string>).set('vedette_version', '0.2.0');
+  (readings.byAddress.get('a:16379')!.response!.info as Map<string, string>).set('vedette_version', '0.2.0');
   expect(titles()).not.toContain('The setting maxmemory differs');
 });

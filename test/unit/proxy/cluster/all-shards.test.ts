@@ -346,7 +346,7 @@ describe('reports', () => {
     client.call('CONFIG SET latency-monitor-threshold 1');
     const sample = (name: string, event: string, ms: number): void => {
       const { server } = cluster.world.service(name);
-      server.latencyMonitor.note(event, ms, server.nowMs);
+      server.latencyMonitor.record(event, ms, server.nowMs);
       cluster.world.advance(1500);
     };
     sample('m2', 'command', 70);

@@ -1,7 +1,7 @@
 /** The proxy of a cluster looks like one server: the commands that it splits, joins or answers itself. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Kind } from '../../../../src/proxy/commands/kinds.js';
-import { kindOfName } from '../../../../src/proxy/commands/names.js';
+import { kindOfName } from '../../../../src/proxy/commands/command-table.js';
 import { firstKeyIndex, NO_SLOT, slotOfPlainCommand } from '../../../../src/proxy/cluster/commands/keys.js';
 import { SeededRandom } from '../../../../src/base/platform/virtual/index.js';
 import { encodeCommand, requestOf } from '../../../../src/base/resp/command-writer.js';
@@ -142,7 +142,7 @@ describe('a transaction', () => {
     };
     expect(attempt(() => undefined)).toEqual([1]);
     expect(attempt(() => cluster.connect().call('INCR a'))).toBe(null);
-    expect(attempt(() => (cluster.moveWhole('a', 'm1'), cluster.world.advance(500)))).toBe(null);
+    expect(attempt(() => (cluster.moveAtomically('a', 'm1'), cluster.world.advance(500)))).toBe(null);
     expect(attempt(() => undefined)).toEqual([3]);
   });
 
@@ -191,7 +191,7 @@ describe('commands for all shards', () => {
       for (const key of keys.slice(0, 12)) {
         const source = cluster.ownerOf(key);
         const target = cluster.masters.filter((name) => name !== source)[key.length % 2];
-        if (way === 'whole') cluster.moveWhole(key, target);
+        if (way === 'whole') cluster.moveAtomically(key, target);
         else cluster.moveByKeys(key, target, undefined, way === 'by keys' ? 4 : 3);
         cluster.world.advance(60);
         if (way === 'left open') return;
@@ -432,7 +432,7 @@ describe('messages', () => {
     client = cluster.connect();
     const other = cluster.connect();
     client.pipeline(`HELLO ${protocol}`, 'SSUBSCRIBE a', 'SSUBSCRIBE b');
-    cluster.moveWhole('a', 'm2');
+    cluster.moveAtomically('a', 'm2');
     cluster.world.advance(500);
     expect(other.call('SPUBLISH a 1')).toBe(1);
     const message = ['smessage', 'a', '1'];
@@ -447,7 +447,7 @@ describe('messages', () => {
     client.pipeline('HELLO 3', 'GET a', 'CLIENT TRACKING ON OPTIN', 'CLIENT CACHING yes', 'MGET a b');
     other.pipeline('SET a 1');
     other.pipeline('SET b 1');
-    cluster.moveWhole('c', 'm1');
+    cluster.moveAtomically('c', 'm1');
     expect(client.take(3)).toEqual([['a'], ['b'], null].map((keys) => ({ push: ['invalidate', keys] })));
     expect(other.codes('CLIENT TRACKING ON REDIRECT 1')).toEqual(['ERR']);
   });

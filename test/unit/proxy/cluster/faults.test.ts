@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { HostAndPort } from '../../../../src/client/address.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
 import { GateRank, type Gate } from '../../../../src/engine/server/dispatch/gates.js';
-import { moveWholeSlots } from '../../../simulator/run/whole-slot-move.js';
+import { moveSlotsAtomically } from '../../../simulator/run/atomic-slot-move.js';
 import { ProxiedCluster, SERVED, type VirtualClient } from '../../../support/proxied-cluster.js';
 import { ErrorReply } from '../../../support/resp.js';
 
@@ -101,7 +101,7 @@ describe.each([
     if (replicas === 2) cluster.untilDurable();
     else world.untilReady();
     for (const target of ['m4', 'm1']) {
-      moveWholeSlots(world, { slot: keySlot('b'), count: 100, target });
+      moveSlotsAtomically(world, { slot: keySlot('b'), count: 100, target });
       expect(longestPauseUntil(cluster, client, () => cluster.ownerOf('b') === target)).toBeLessThan(500);
     }
     for (const name of added) world.losePower(name);
@@ -329,7 +329,7 @@ describe('another cluster at the address of a node', () => {
   });
 });
 
-describe.each(['moveWhole', 'moveByKeys'] as const)('a move of a slot (%s)', (move) => {
+describe.each(['moveAtomically', 'moveByKeys'] as const)('a move of a slot (%s)', (move) => {
   it('lets no blocked reader of a stream miss an entry', () => {
     const cluster = new ProxiedCluster({ replicas: 0 });
     const { world, network } = cluster;
@@ -445,7 +445,7 @@ it('moves a blocked command with its slot, for the rest of its timeout', () => {
   first.send('BLPOP b 0');
   second.send('BLPOP {b}empty 2');
   world.advance(1000);
-  cluster.moveWhole('b', 'm2');
+  cluster.moveAtomically('b', 'm2');
   expect(second.take(1)).toEqual([null]);
   expect(world.nowMs - startMs).toBeLessThan(2200);
   second.call('RPUSH b 1');

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Slot } from '../../../../src/cluster/view/slots.js';
 import { keySlot } from '../../../../src/base/resp/key-slot.js';
-import { moveWholeSlots } from '../../../simulator/run/whole-slot-move.js';
+import { moveSlotsAtomically } from '../../../simulator/run/atomic-slot-move.js';
 import { PORT } from '../../../support/cluster-world.js';
 import { ProxiedCluster, SERVED, VirtualClient } from '../../../support/proxied-cluster.js';
 import type { TestReply } from '../../../support/resp.js';
@@ -62,7 +62,7 @@ it('a shard that is added and removed again costs no message and no connection',
   cluster.untilDurable();
   const sent: string[] = [];
   for (const target of ['m4', 'm1']) {
-    moveWholeSlots(world, { slot: keySlot('b'), count: 1, target });
+    moveSlotsAtomically(world, { slot: keySlot('b'), count: 1, target });
     for (let left = 50; left > 0; left -= Number(cluster.ownerOf('b') === target))
       publisher.call(`SPUBLISH b ${sent[sent.push(String(sent.length)) - 1]}`);
   }
@@ -125,7 +125,7 @@ it('a subscriber that is blocked at the former owner of a slot gets its messages
   world.advance(20);
   cluster.network.setLatency(['proxy'], ['m1'], 200);
   world.call('m1', 'SPUBLISH', 'b', 'earlier');
-  cluster.moveWhole('b', 'm2');
+  cluster.moveAtomically('b', 'm2');
   world.until(() => world.cluster('m2').view.myself.slots.has(keySlot('b') as Slot));
   world.call('m2', 'SPUBLISH', 'b', 'later');
   world.advance(900);
@@ -322,7 +322,7 @@ it('keys that expire while the former owner of their slot deletes them have one 
   const keys = Array.from({ length: 300 }, (_, index) => `{b}${index}`);
   writer.pipeline(...keys.map((key) => `SET ${key} 1 PX 1000`));
   const { server } = world.service('m1');
-  cluster.moveWhole('b', 'm2');
+  cluster.moveAtomically('b', 'm2');
   world.until(() => server.slotDeletion.isPending(keySlot('b')));
   world.pause('m1');
   world.advance(1100);
@@ -342,7 +342,7 @@ it.each([false, true])(
     const [subscriber, other] = [cluster.connect(), cluster.connect()];
     subscriber.call('SSUBSCRIBE b');
     other.call('SSUBSCRIBE a');
-    cluster.moveWhole('b', 'm2');
+    cluster.moveAtomically('b', 'm2');
     cluster.world.advance(1000);
     expect([subscriber.isClosed, other.isClosed]).toEqual([closeSubscribers, false]);
   },

@@ -36,11 +36,14 @@ function sendAroundMove(cluster: ProxiedCluster, client: VirtualClient, command:
 }
 
 describe('a command for all shards', () => {
-  it.each(['moveWhole', 'moveByKeys'] as const)('FLUSHALL leaves no key of a slot that moves: %s', (move) => {
-    const { cluster, client } = filled();
-    sendAroundMove(cluster, client, 'flushall', () => cluster[move]('b', 'm2'));
-    expect([...client.take(1), client.call('DBSIZE')]).toEqual(['OK', 0]);
-  });
+  it.each(['moveAtomically', 'moveByKeys'] as const)(
+    'FLUSHALL leaves no key of a slot that moves: %s',
+    (move) => {
+      const { cluster, client } = filled();
+      sendAroundMove(cluster, client, 'flushall', () => cluster[move]('b', 'm2'));
+      expect([...client.take(1), client.call('DBSIZE')]).toEqual(['OK', 0]);
+    },
+  );
 
   it('KEYS misses no slot that moves while the masters do not tell their slots', () => {
     const { cluster, client } = filled();
@@ -49,7 +52,7 @@ describe('a command for all shards', () => {
       onCommand(cluster, name, 'cluster|nodes', () => (isMute ? 'ERR not now' : null));
     sendAroundMove(cluster, client, 'keys *', () => {
       isMute = true;
-      cluster.moveWhole('b', 'm2');
+      cluster.moveAtomically('b', 'm2');
     });
     cluster.world.advance(1000);
     isMute = false;
@@ -69,7 +72,7 @@ describe('a command for all shards', () => {
     client.send('KEYS *');
     for (let moves = 0; client.received.length === 0; moves++) {
       world.until(() => rounds > moves || client.received.length > 0);
-      cluster.moveWhole(keys[moves], 'm2');
+      cluster.moveAtomically(keys[moves], 'm2');
     }
     expect(client.received).toEqual([new ErrorReply(expect.stringMatching(/^MASTERDOWN .* were moving/))]);
   });

@@ -1,7 +1,7 @@
 /** Commands above the default of `maxClientBytes` in front of a cluster. */
 import { expect, test } from 'vitest';
 import { DEFAULT_KNOBS } from '../../../../src/base/platform/knobs.js';
-import { largestCommandBytes } from '../../../../src/proxy/cluster/oversized-commands.js';
+import { commandLimitBytes } from '../../../../src/proxy/cluster/oversized-commands.js';
 import { ProxiedCluster } from '../../../support/proxied-cluster.js';
 
 const MIB = 1024 * 1024;
@@ -29,7 +29,7 @@ test('a stalled upload delays only other oversized commands, and only for the lo
 });
 
 test('the limit follows the memory, and a larger command is refused at its header', () => {
-  expect([1024 * MIB, Infinity].map(largestCommandBytes)).toEqual([64 * MIB, 513 * MIB]);
+  expect([1024 * MIB, Infinity].map(commandLimitBytes)).toEqual([64 * MIB, 513 * MIB]);
   const client = new ProxiedCluster({ replicas: 0 }).connect();
   client.connection.write(headerOf(514 * MIB));
   expect(client.take(1)).toMatchObject([{ text: 'ERR Protocol error: too big request for the proxy' }]);

@@ -126,7 +126,7 @@ function beginFault(cluster: ProxiedCluster, random: SeededRandom): [string, () 
     }
     case 2:
     case 3:
-      cluster.moveWhole(tag, target);
+      cluster.moveAtomically(tag, target);
       return ['whole slot', isReplaced];
     default: {
       let isDone = false;

@@ -96,7 +96,7 @@ it.each(['1', '2'])(
     const isMaster = (name: string): boolean => cluster.masters.includes(name);
     const move = (key: string, target: string): void => {
       let isOver = random.integer(2) === 0;
-      if (isOver) cluster.moveWhole(key, target);
+      if (isOver) cluster.moveAtomically(key, target);
       else cluster.moveByKeys(key, target, () => (isOver = true));
       runUntil(() => isOver && cluster.ownerOf(key) === target && world.isConverged());
     };

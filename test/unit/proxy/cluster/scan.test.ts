@@ -30,7 +30,7 @@ function move(cluster: ProxiedCluster, key: string, way: string): void {
   const { masters, world } = cluster;
   const target = masters[(masters.indexOf(cluster.ownerOf(key)) + 1) % masters.length];
   let isDone = way === 'whole';
-  if (isDone) cluster.moveWhole(key, target);
+  if (isDone) cluster.moveAtomically(key, target);
   else cluster.moveByKeys(key, target, () => (isDone = true));
   world.untilHolds(() => isDone && cluster.ownerOf(key) === target);
   world.advance(150);

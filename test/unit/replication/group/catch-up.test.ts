@@ -1,6 +1,6 @@
 /** A candidate copies the last writes from a replica that has them and cannot take over itself. */
 import { describe, expect, it } from 'vitest';
-import { storedTerm } from '../../../../src/failover/durable/history.js';
+import { storedTerm } from '../../../../src/failover/durable/history-position.js';
 import { Group } from '../../../support/simulated-group.js';
 
 const LOGGING = ['appendonly yes'];

@@ -230,7 +230,7 @@ describe('A durable group', () => {
   it('goes on under its master when the target of FAILOVER dies in the middle', () => {
     const group = new Group(['a', 'b', 'c']);
     group.send('a', ['FAILOVER', 'TO', group.address('b'), 6379], () => undefined);
-    group.until(() => group.service('a').replication.failover.isHandingOver);
+    group.until(() => group.service('a').replication.failover.isSwitchingOver);
     group.kill('b');
     group.untilHolds(() => group.info('a').durable_state === 'leading', 6000);
     group.untilWrites('a');

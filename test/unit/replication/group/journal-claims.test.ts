@@ -36,7 +36,7 @@ test.each(Object.keys(LOSSES))('with a %s journal the group waits for the intact
   const group = afterBlackout();
   LOSSES[loss](group.virtualWorld.host('b').disk);
   group.each('bc', 'start');
-  expect(group.takesWrite(10_000)).toBe(false);
+  expect(group.acceptsWrite(10_000)).toBe(false);
   group.each('a', 'start');
   group.write();
   expect(group.call(group.masters[0], 'EXISTS', 'second', 'fourth')).toBe(2);

@@ -1,7 +1,7 @@
 /** Logs that lose writes, and the limits of the guarantee in docs/reference/durability.md. The time is virtual. */
 import { expect, test } from 'vitest';
 import { CheckedGroup } from '../../../support/checked-group.js';
-import { DEAD_WRITE } from '../../../support/parted-group.js';
+import { DEAD_WRITE } from '../../../support/diverged-group.js';
 
 function withoutRareWrite(text: string): string {
   return text.slice(0, text.lastIndexOf('*3', text.indexOf('rare')));
@@ -19,7 +19,7 @@ test.each(['everysec', 'always'] as const)(
     group.until(() => group.stateOf('b')!.hasStarted);
     group.each('b', 'kill');
     group.each('bc', 'start');
-    expect(group.takesWrite(8000)).toBe(false);
+    expect(group.acceptsWrite(8000)).toBe(false);
     group.each('a', 'start');
     group.write();
     expect(group.dissenters()).toEqual([]);
@@ -63,7 +63,7 @@ test('a rewind keeps unacknowledged writes, and removes only the oldest of such 
   const { disk } = group.member('a').host;
   for (let term = 5; term < 15; term++) disk.put(`/a/rewound-writes-${term}-1.aof`, '');
   disk.put('/a/lost-writes-1-1.aof', '');
-  group.part(DEAD_WRITE)();
+  group.divergeMaster(DEAD_WRITE)();
   expect(group.awaitReturn()).toBeNull();
   expect(group.keptWrites).toContainEqual([
     expect.stringMatching(/^rewound/),

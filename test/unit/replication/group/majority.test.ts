@@ -72,7 +72,7 @@ describe('the group waits for the copy that has the last writes, and loses none,
     group.each('a', 'kill');
     restarts('lose power', 'b')(group);
     fix();
-    expect(group.takesWrite(SERVING_MS)).toBe(false);
+    expect(group.acceptsWrite(SERVING_MS)).toBe(false);
     group.each('a', 'start');
     group.write();
   });
@@ -83,7 +83,7 @@ describe('the group waits for the copy that has the last writes, and loses none,
     group.each('a', 'kill');
     group.replaceDisk('b', []);
     group.each('bc', 'start');
-    expect(group.takesWrite(SERVING_MS)).toBe(false);
+    expect(group.acceptsWrite(SERVING_MS)).toBe(false);
     group.each('a', 'start');
     group.write();
   });
@@ -91,7 +91,7 @@ describe('the group waits for the copy that has the last writes, and loses none,
   test('the only copy that counts beside a witness stops, and the stale one starts', () => {
     const group = new BareGroup(WITNESS);
     restarts('stop', 'a', 'b', 'b')(group);
-    expect(group.takesWrite(SERVING_MS)).toBe(false);
+    expect(group.acceptsWrite(SERVING_MS)).toBe(false);
     group.each('a', 'start');
     group.write();
   });

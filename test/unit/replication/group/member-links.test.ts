@@ -19,18 +19,18 @@ function linksWith(isTls: boolean) {
   } as unknown as Server);
   const told: unknown[] = [];
   const ask = (poll: number): void =>
-    links.ask({ host: 'b', port: 6379 }, NO_TERM, null, (result) => told.push([poll, result]));
+    links.poll({ host: 'b', port: 6379 }, NO_TERM, null, (result) => told.push([poll, result]));
   return { links, network, timers, told, ask };
 }
 
 test('a TLS handshake that outlasts a poll serves the next ones', () => {
   const { links, network, told, ask } = linksWith(true);
   ask(1);
-  links.hangUp();
+  links.endPoll();
   network.last.establish();
   ask(2);
   network.last.receive('-LOADING\r\n-LOADING\r\n');
-  links.hangUp();
+  links.endPoll();
   ask(3);
   expect(network.connections).toHaveLength(1);
   expect(told).toEqual([
@@ -42,11 +42,11 @@ test('a TLS handshake that outlasts a poll serves the next ones', () => {
 test('a slow link ends after a while, and with its server', () => {
   const { links, network, timers, told, ask } = linksWith(true);
   ask(1);
-  links.hangUp();
+  links.endPoll();
   for (const expire of timers) expire();
   expect(told).toEqual([[1, 'unreachable']]);
   ask(2);
-  links.hangUp();
+  links.endPoll();
   links.close();
   expect(network.connections.map(({ destroyed }) => destroyed)).toEqual([true, true]);
   expect(timers.size).toBe(0);
@@ -56,6 +56,6 @@ test.each([true, false])('any other link ends with its poll (TLS: %s)', (isTls) 
   const { links, network, ask } = linksWith(isTls);
   ask(1);
   if (isTls) network.last.establish();
-  links.hangUp();
+  links.endPoll();
   expect(network.last.destroyed).toBe(true);
 });

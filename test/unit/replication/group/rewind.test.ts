@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { HistoryOffer } from '../../../../src/failover/durable/history-offer.js';
-import { DEAD_WRITE, PartedGroup } from '../../../support/parted-group.js';
+import { DEAD_WRITE, DivergedGroup } from '../../../support/diverged-group.js';
 
 const LIBRARY = "#!lua name=dead\nredis.register_function('dead', function() return 1 end)";
 
-function partedGroup(...layout: ConstructorParameters<typeof PartedGroup>): PartedGroup {
-  return new PartedGroup(...layout).watch();
+function partedGroup(...layout: ConstructorParameters<typeof DivergedGroup>): DivergedGroup {
+  return new DivergedGroup(...layout).watch();
 }
 
-function expectReturn(group: PartedGroup, counts: { loads?: number; copies: number }): void {
+function expectReturn(group: DivergedGroup, counts: { loads?: number; copies: number }): void {
   expect(group.awaitReturn()).toBeNull();
-  expect({ loads: group.loads, copies: group.copies }).toMatchObject(counts);
+  expect({ loads: group.loads, copies: group.fullSyncs }).toMatchObject(counts);
   group.write();
 }
 
@@ -20,21 +20,21 @@ describe('a replaced master that runs', () => {
     (shape) => {
       const group = partedGroup({ shape });
       group.call('a', 'SET', 'timed', 1, 'EX', 1000);
-      group.part(DEAD_WRITE, ['PERSIST', 'timed'])();
+      group.divergeMaster(DEAD_WRITE, ['PERSIST', 'timed'])();
       expectReturn(group, { loads: 1, copies: 0 });
     },
   );
 
   it('drops a function too, also if its base consists of commands', () => {
     const group = partedGroup({ directives: ['aof-use-rdb-preamble no'] });
-    group.part(['FUNCTION', 'LOAD', LIBRARY])();
+    group.divergeMaster(['FUNCTION', 'LOAD', LIBRARY])();
     expectReturn(group, { loads: 1, copies: 0 });
     expect(group.call('a', 'FUNCTION', 'LIST')).toEqual([]);
   });
 
   it('loads nothing if only its stream has gone on, and its log stays valid', () => {
     const group = partedGroup();
-    group.part(['PUBLISH', 'news', 'unheard'])();
+    group.divergeMaster(['PUBLISH', 'news', 'unheard'])();
     expectReturn(group, { loads: 0, copies: 0 });
     expect(group.rewinds).toBe(1);
     group.each('a', 'kill');
@@ -46,19 +46,19 @@ describe('a replaced master that runs', () => {
     const group = partedGroup();
     group.call('a', 'BGREWRITEAOF');
     group.untilHolds(() => !group.service('a').persistence.aof.rewrites.isRunning);
-    group.part(DEAD_WRITE)();
+    group.divergeMaster(DEAD_WRITE)();
     expectReturn(group, { loads: 1, copies: 0 });
   });
 
   it('takes a copy if its base has an unconfirmed write', () => {
     const group = partedGroup();
-    group.part(DEAD_WRITE, ['BGREWRITEAOF'])();
+    group.divergeMaster(DEAD_WRITE, ['BGREWRITEAOF'])();
     expectReturn(group, { loads: 0, copies: 1 });
   });
 
   it.each(['.incr.aof', '.base.rdb'])('takes a copy if its %s file is damaged', (ending) => {
     const group = partedGroup();
-    const heal = group.part(DEAD_WRITE);
+    const heal = group.divergeMaster(DEAD_WRITE);
     const [path, text] = group.filesOf('a').find(([name]) => name.endsWith(ending))!;
     group.member('a').host.disk.put(path, text.replace(/key-1|ctime/, 'other'));
     heal();
@@ -69,7 +69,7 @@ describe('a replaced master that runs', () => {
     'gets the right data if its log cannot be cut after %j',
     (command) => {
       const group = partedGroup();
-      group.part(command)();
+      group.divergeMaster(command)();
       group.until(() => group.rewinds > 0);
       const fix = group
         .member('a')
@@ -92,7 +92,7 @@ describe('a replaced master that starts', () => {
     ['shard', 'kill'],
   ] as const)('loads its log once (%s, %s)', (shape, end) => {
     const group = partedGroup({ shape, fsync: 'always' });
-    const heal = group.part(DEAD_WRITE);
+    const heal = group.divergeMaster(DEAD_WRITE);
     group.each('a', end);
     heal();
     group.each('a', 'start');
@@ -104,7 +104,7 @@ describe('a replaced master that starts', () => {
     ['recovering', '*3\r\n$3\r\nSE'],
   ])('is as %s after the cut as it would be without it', (state, tornEnd) => {
     const group = partedGroup();
-    const heal = group.part(DEAD_WRITE);
+    const heal = group.divergeMaster(DEAD_WRITE);
     group.each('a', 'kill');
     const [path, text] = group.filesOf('a').find(([name]) => name.endsWith('.incr.aof'))!;
     group.member('a').host.disk.put(path, text + tornEnd);
@@ -116,7 +116,7 @@ describe('a replaced master that starts', () => {
 
   it('loads all of its log if no member answers, and goes back later', () => {
     const group = partedGroup();
-    const heal = group.part(DEAD_WRITE);
+    const heal = group.divergeMaster(DEAD_WRITE);
     group.each('a', 'kill');
     group.each('a', 'start');
     group.untilHolds(() => group.stateOf('a')!.hasStarted, 1000);
@@ -127,13 +127,13 @@ describe('a replaced master that starts', () => {
 
   it('takes no step in each turn while it is recovering and ahead of its master', () => {
     const group = partedGroup({ directives: ['rdb-key-save-delay 200000'] });
-    const heal = group.part(['SET', 'dead', 'x'.repeat(50_000)], ['BGREWRITEAOF']);
+    const heal = group.divergeMaster(['SET', 'dead', 'x'.repeat(50_000)], ['BGREWRITEAOF']);
     group.each('a', 'lose power');
     group.each('a', 'start');
     group.untilHolds(() => group.stateOf('a')!.hasStarted);
     heal();
     const { server, replication } = group.service('a');
-    group.until(() => replication.history.offset > replication.group.machine.follower.wholeAtOffset);
+    group.until(() => replication.history.offset > replication.group.machine.follower.intactAtOffset);
     let steps = 0;
     // The answer to a member's waiting question makes such a turn.
     replication.group.stepListeners.push(() => {

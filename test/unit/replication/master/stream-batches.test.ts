@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { BATCH_MS, LATE_REPLY_MS } from '../../../../src/replication/group/times.js';
+import { BATCH_MS, LATE_REPLY_MS } from '../../../../src/replication/group/master-timings.js';
 import { Group } from '../../../support/simulated-group.js';
 
 const ABC = ['a', 'b', 'c'];

@@ -1,7 +1,7 @@
 /** A durable replica acknowledges short writes when it has logged them. */
 import { describe, expect, it } from 'vitest';
 import type { Client } from '../../../../src/engine/server/clients/client.js';
-import { BATCH_MS } from '../../../../src/replication/group/times.js';
+import { BATCH_MS } from '../../../../src/replication/group/master-timings.js';
 import { Group } from '../../../support/simulated-group.js';
 
 /** Sends INCR until the master has acknowledged one that the replica `b` has not executed. */

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { optionOfLine } from '../../../../src/base/config/config-writer.js';
 import { ConfigFileError, type ConfigLine } from '../../../../src/base/config/errors.js';
 import { rewriteConfigText } from '../../../../src/base/config/rewriter.js';
-import { splitWords } from '../../../../src/base/resp/ascii.js';
+import { splitArgs } from '../../../../src/base/resp/ascii.js';
 import { configurationLines } from '../../../../src/sentinel/configuration/configuration-lines.js';
 import {
   readConfiguration,
@@ -20,8 +20,10 @@ const ID = 'abcdef0123'.repeat(4);
 
 function read(text: string): SentinelConfiguration {
   const lines = text.split('\n').flatMap((raw, index): ConfigLine[] => {
-    const words = splitWords(raw) ?? [];
-    return words[0] === 'sentinel' ? [{ words, text: raw, lineNumber: index + 1, includedFrom: null }] : [];
+    const words = splitArgs(raw) ?? [];
+    return words[0] === 'sentinel'
+      ? [{ args: words, text: raw, lineNumber: index + 1, includedFrom: null }]
+      : [];
   });
   return readConfiguration(lines, {
     periods: defaultPeriods(),
@@ -37,7 +39,7 @@ describe('sentinel lines', () => {
   it('the main file overrides the same master in an included file', () => {
     const line = (host: string, includedFrom: string | null): ConfigLine => {
       const text = `sentinel monitor m ${host} 6379 2`;
-      return { words: text.split(' '), text, lineNumber: 1, includedFrom };
+      return { args: text.split(' '), text, lineNumber: 1, includedFrom };
     };
     const context = { periods: defaultPeriods(), isExecutable: () => true };
     const [main, included] = [line('10.0.0.2', null), line('10.0.0.1', 'common.conf')];

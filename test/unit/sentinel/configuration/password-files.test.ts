@@ -67,7 +67,7 @@ test.each([
   ],
 ])('a start fails with "%s"', (reason, readFileSync) => {
   const line = {
-    words: ['sentinel', 'requirepass-file', '/own'],
+    args: ['sentinel', 'requirepass-file', '/own'],
     text: '',
     lineNumber: 1,
     includedFrom: null,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   correctionFor,
-  durableStanding,
+  durableOrdering,
   mayCorrectNow,
   type CorrectionFacts,
 } from '../../../../src/sentinel/failover/corrections.js';
@@ -19,8 +19,8 @@ const RETURNED_MASTER: CorrectionFacts = {
   cameBackEmpty: false,
   confirmedFromMs: null,
   isBeingPromoted: false,
-  standing: 'unknown',
-  turn: 0,
+  ordering: 'unknown',
+  queuePosition: 0,
   publishPeriodMs: 2000,
   failoverTimeoutMs: 60_000,
 };
@@ -31,14 +31,14 @@ describe('the correction of a returned master', () => {
   });
 
   it('it comes at once in a durable group, where one sentinel after the other may do it', () => {
-    const behind = { ...RETURNED_MASTER, standing: 'behind', lastSuspectedMs: 9000 } as const;
+    const behind = { ...RETURNED_MASTER, ordering: 'behind', lastSuspectedMs: 9000 } as const;
     expect(correctionFor(behind)?.fromMs).toBe(10_000);
-    expect(correctionFor({ ...behind, turn: 2 })?.fromMs).toBe(10_100);
+    expect(correctionFor({ ...behind, queuePosition: 2 })?.fromMs).toBe(10_100);
     expect(correctionFor({ ...behind, lastCorrectedMs: 10_001 })?.fromMs).toBe(18_001);
   });
 
   it('a server that leads the group later than the monitored master is never corrected', () => {
-    const ahead = { ...RETURNED_MASTER, standing: 'ahead' } as const;
+    const ahead = { ...RETURNED_MASTER, ordering: 'ahead' } as const;
     expect(correctionFor(ahead)).toBeNull();
     expect(correctionFor({ ...ahead, reportedRole: 'replica' })).toBeNull();
   });
@@ -47,7 +47,7 @@ describe('the correction of a returned master', () => {
 it('a replica of another server is corrected after the failover timeout, and earlier in a durable group', () => {
   const astray = { ...RETURNED_MASTER, reportedRole: 'replica' } as const;
   expect(correctionFor(astray)).toEqual({ kind: 'fix-slave-config', fromMs: 70_000 });
-  expect(correctionFor({ ...astray, standing: 'behind' })?.fromMs).toBe(18_000);
+  expect(correctionFor({ ...astray, ordering: 'behind' })?.fromMs).toBe(18_000);
   expect(mayCorrectNow(astray, 18_000)).toBe(true);
   expect(mayCorrectNow({ ...astray, masterIsSane: false }, 18_000)).toBe(false);
 });
@@ -81,7 +81,7 @@ describe('the standing of a server in a durable group', () => {
         ['durable_members', '3'],
       ]),
     );
-    expect(durableStanding({ leadingTerm: 7, durable }, server('leading', 1, 'other'))).toBe('behind');
+    expect(durableOrdering({ leadingTerm: 7, durable }, server('leading', 1, 'other'))).toBe('behind');
   });
 
   it.each([
@@ -95,22 +95,22 @@ describe('the standing of a server in a durable group', () => {
     ['standing', 6, 'unknown'],
     ['nonsense', 6, 'unknown'],
   ])('a server that is %s in term %i is %s', (state, term, standing) => {
-    expect(durableStanding(master, server(state, term))).toBe(standing);
+    expect(durableOrdering(master, server(state, term))).toBe(standing);
   });
 
   it('empty servers in a group of their own are behind, whatever its term', () => {
-    expect(durableStanding(master, server('leading', 8, 'other', 1))).toBe('behind');
-    expect(durableStanding(master, server('leading', 8, 'other', 2))).toBe('behind');
-    expect(durableStanding(master, server('leading', 8, 'other', 3))).toBe('ahead');
+    expect(durableOrdering(master, server('leading', 8, 'other', 1))).toBe('behind');
+    expect(durableOrdering(master, server('leading', 8, 'other', 2))).toBe('behind');
+    expect(durableOrdering(master, server('leading', 8, 'other', 3))).toBe('ahead');
   });
 
   it('the master with the data is ahead of a monitored one that has come back empty', () => {
     const empty = { leadingTerm: 7, ...server('leading', 7, 'other', 1) };
-    expect(durableStanding(empty, server('leading', 2))).toBe('ahead');
-    expect(durableStanding(empty, server('leading', 8, 'third', 1))).toBe('unknown');
+    expect(durableOrdering(empty, server('leading', 2))).toBe('ahead');
+    expect(durableOrdering(empty, server('leading', 8, 'third', 1))).toBe('unknown');
   });
 
   it('it is unknown while the monitored master does not lead', () => {
-    expect(durableStanding({ ...master, leadingTerm: null }, server('leading', 8))).toBe('unknown');
+    expect(durableOrdering({ ...master, leadingTerm: null }, server('leading', 8))).toBe('unknown');
   });
 });

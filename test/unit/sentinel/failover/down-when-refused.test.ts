@@ -1,7 +1,7 @@
 /** `sentinel down-when-refused` in virtual time. The timeout is so long that every failover here is an early one. */
 import { describe, expect, it } from 'vitest';
 import { ReplyError } from '../../../../src/client/reply.js';
-import { CHAIN_LENGTH, TESTIMONY_TIMEOUT_MS } from '../../../../src/failover/early-suspicion.js';
+import { CHAIN_LENGTH, LINK_REPORT_TIMEOUT_MS } from '../../../../src/failover/early-suspicion.js';
 import { MASTER_NAME, SentinelWorld } from '../../../support/sentinel-world.js';
 
 const DOWN_AFTER_MS = 30_000;
@@ -46,8 +46,8 @@ describe('a dead master', () => {
     const group = groupOf(3);
     group.pause('server-3');
     const tookMs = failoverMs(group);
-    expect(tookMs).toBeGreaterThan(TESTIMONY_TIMEOUT_MS);
-    expect(tookMs).toBeLessThan(TESTIMONY_TIMEOUT_MS + 150);
+    expect(tookMs).toBeGreaterThan(LINK_REPORT_TIMEOUT_MS);
+    expect(tookMs).toBeLessThan(LINK_REPORT_TIMEOUT_MS + 150);
   });
 
   it('is replaced as fast as the quorum suspects it', () => {

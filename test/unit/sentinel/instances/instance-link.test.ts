@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Logger } from '../../../../src/base/log/logger.js';
 import { VirtualWorld } from '../../../../src/base/platform/virtual/index.js';
-import { InstanceLink, type LinkParts } from '../../../../src/sentinel/instances/instance-link.js';
+import { InstanceLink, type LinkDependencies } from '../../../../src/sentinel/instances/instance-link.js';
 import { defaultPeriods } from '../../../../src/sentinel/periods.js';
 import { ScriptedInstance, serverScript } from '../../../support/scripted-instance.js';
 
@@ -28,10 +28,10 @@ const ownerWith = (downAfterMs: number) => ({
 });
 
 function partsOf(
-  { network, clock, timers }: Pick<LinkParts, 'network' | 'clock' | 'timers'>,
+  { network, clock, timers }: Pick<LinkDependencies, 'network' | 'clock' | 'timers'>,
   usesTls: boolean,
   subscribes: boolean,
-): LinkParts {
+): LinkDependencies {
   return {
     network,
     clock,
@@ -89,7 +89,9 @@ it.each([
   'a TLS connection that is not established gets $patienceMs ms if its peer is "$remoteAddress"',
   ({ remoteAddress, patienceMs }) => {
     const machine = new VirtualWorld().createProcess('sentinel');
-    const network = { connect: () => ({ isTls: true, remoteAddress }) } as unknown as LinkParts['network'];
+    const network = {
+      connect: () => ({ isTls: true, remoteAddress }),
+    } as unknown as LinkDependencies['network'];
     const link = new InstanceLink(
       { host: '10.0.0.1', ip: '10.0.0.1', port: 6379 },
       { ...partsOf(machine, true, true), network },

@@ -7,7 +7,7 @@ import { SLOT_COUNT } from '../../../../base/resp/key-slot.js';
 import type { SlotRange } from '../../../../client/cluster-nodes.js';
 
 /** With fewer masters there is no majority after the failure of one. */
-export const LEAST_MASTERS = 3;
+export const MIN_MASTERS = 3;
 
 export interface Located {
   /** Nodes on the same host are likely to fail together. */

@@ -56,10 +56,10 @@ function isBeyond(thresholdPercent: number, count: number, expected: number): bo
 function spreadSurplus(accounts: readonly Account<unknown>[]): void {
   let surplus = accounts.reduce((sum, { balance }) => sum + balance, 0);
   while (surplus > 0) {
-    const takers = accounts.filter(({ balance }) => balance <= 0);
-    if (takers.length === 0) return;
-    for (const taker of takers.slice(0, surplus)) {
-      taker.balance--;
+    const recipients = accounts.filter(({ balance }) => balance <= 0);
+    if (recipients.length === 0) return;
+    for (const recipient of recipients.slice(0, surplus)) {
+      recipient.balance--;
       surplus--;
     }
   }

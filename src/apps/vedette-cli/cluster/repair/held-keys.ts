@@ -23,7 +23,9 @@ export async function countHeldKeys(
     ['CLUSTER', 'COUNTKEYSINSLOT', String(slot)],
     ['CLUSTER', 'SETSLOT', String(slot), 'STABLE'],
   ]);
-  const replies = await Promise.all([['MULTI'], ...commands, ['EXEC']].map((command) => node.ask(command)));
+  const replies = await Promise.all(
+    [['MULTI'], ...commands, ['EXEC']].map((command) => node.request(command)),
+  );
   const results = replies.at(-1);
   const error = [...replies, ...(Array.isArray(results) ? results : [])].find(
     (each) => each instanceof ReplyError,

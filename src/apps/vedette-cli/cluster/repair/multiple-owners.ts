@@ -4,7 +4,7 @@
  */
 import type { ClusterNode } from '../node.js';
 import { countHeldKeysOf } from './held-keys.js';
-import { releaseSlot, takeSlot } from './ownership.js';
+import { releaseSlot, claimSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
 export async function repairMultipleOwners(
@@ -22,7 +22,7 @@ export async function repairMultipleOwners(
   );
   if (owner === undefined) return false;
   session.report.info(`>>> Setting slot ${slot} owner: ${owner.address}`);
-  await takeSlot(owner, slot);
+  await claimSlot(owner, slot);
   for (const node of cluster.masters) {
     if (node === owner) continue;
     await releaseSlot(node, slot);

@@ -8,7 +8,7 @@ import {
   type SlotClaim,
 } from '../plan/open-slot.js';
 import { countHeldKeysOf } from './held-keys.js';
-import { releaseSlot, takeSlot } from './ownership.js';
+import { releaseSlot, claimSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
 /** The facts for the decision, after the owner has been selected. */
@@ -67,7 +67,7 @@ async function selectOwner(
   }
   report.warning(`*** Configuring ${owner.address} as the slot owner`);
   await owner.closeSlot(slot);
-  await takeSlot(owner, slot);
+  await claimSlot(owner, slot);
   return owner;
 }
 

@@ -7,7 +7,7 @@ import type { ClusterNode } from '../node.js';
  * Assigns the slot to the node with an epoch above all other claims. The commands form one transaction, because the
  * bus could otherwise assign another owner between DELSLOTS and ADDSLOTS.
  */
-export async function takeSlot(node: ClusterNode, slot: number, closesSlot = false): Promise<void> {
+export async function claimSlot(node: ClusterNode, slot: number, closesSlot = false): Promise<void> {
   const number = String(slot);
   const commands = [
     ['CLUSTER', 'DELSLOTS', number],
@@ -15,7 +15,7 @@ export async function takeSlot(node: ClusterNode, slot: number, closesSlot = fal
     ...(closesSlot ? [['CLUSTER', 'SETSLOT', number, 'STABLE']] : []),
     ['CLUSTER', 'BUMPEPOCH'],
   ];
-  const replies = [['MULTI'], ...commands, ['EXEC']].map((command) => node.ask(command));
+  const replies = [['MULTI'], ...commands, ['EXEC']].map((command) => node.request(command));
   const results = (await Promise.all(replies)).at(-1);
   if (results instanceof ReplyError) throw new NodeReplyError(node.address, results.message);
   // The errors of DELSLOTS and BUMPEPOCH are ignored: the slot may have no owner, and the epoch may already be the

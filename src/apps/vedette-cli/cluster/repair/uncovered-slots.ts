@@ -5,7 +5,7 @@
 import { SlotSet } from '../../../../cluster/view/slots.js';
 import { formatSlots, type ClusterNode } from '../node.js';
 import { countHeldKeys } from './held-keys.js';
-import { takeSlot } from './ownership.js';
+import { claimSlot } from './ownership.js';
 import type { RepairContext } from './context.js';
 
 /** A slot without an owner, and the masters that have keys of it. */
@@ -40,14 +40,14 @@ export async function repairUncoveredSlots(
     covered++;
   }
 
-  const inOnePlace = byHolderCount((count) => count === 1);
+  const onOneNode = byHolderCount((count) => count === 1);
   const isHolderAllowed = await confirm(
     context,
-    inOnePlace,
+    onOneNode,
     'The following uncovered slots have keys in just one node:',
     'Fix these slots by covering with those nodes?',
   );
-  for (const { slot, holders } of isHolderAllowed ? inOnePlace : []) {
+  for (const { slot, holders } of isHolderAllowed ? onOneNode : []) {
     await cover(context, slot, holders[0]!);
     covered++;
   }
@@ -88,19 +88,19 @@ async function confirm(
   if (slots.length === 0) return false;
   session.report.line(statement);
   session.report.line(formatSlots(SlotSet.of(slots.map(({ slot }) => slot))));
-  return session.questions.confirm(question, true);
+  return session.prompter.confirm(question, true);
 }
 
 async function cover({ session }: RepairContext, slot: number, node: ClusterNode): Promise<void> {
   session.report.info(`>>> Covering slot ${slot} with ${node.address}`);
-  await takeSlot(node, slot);
+  await claimSlot(node, slot);
 }
 
 async function gather(context: RepairContext, { slot, holders }: UncoveredSlot): Promise<void> {
   const [target, ...sources] = holders;
   if (target === undefined) return;
   context.session.report.info(`>>> Covering slot ${slot} moving keys to ${target.address}`);
-  await takeSlot(target, slot, true);
+  await claimSlot(target, slot, true);
   for (const source of sources) {
     await source.setSlot(slot, 'NODE', target);
     // The keys leave this node. The state importing is needed because the node would otherwise redirect MIGRATE.

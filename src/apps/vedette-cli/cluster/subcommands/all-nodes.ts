@@ -9,7 +9,7 @@ import { Cluster } from '../cluster.js';
 import { ClusterManagerError, NodeReplyError } from '../errors.js';
 import { readAddress, type Subcommand } from './subcommand.js';
 
-const LEAST_TIMEOUT_MS = 100;
+const MIN_TIMEOUT_MS = 100;
 
 export const call: Subcommand = {
   name: 'call',
@@ -25,7 +25,7 @@ export const call: Subcommand = {
     for (const node of cluster.nodes) {
       if (node.isMaster ? options.onlyReplicas : options.onlyMasters) continue;
       try {
-        const reply = wireReplyOf(await node.ask(bytes));
+        const reply = wireReplyOf(await node.request(bytes));
         report.line(`${node.address}: ${formatReply(reply, RAW, true)}`);
       } catch (error) {
         if (!(error instanceof ClusterManagerError)) throw error;
@@ -45,9 +45,9 @@ export const setNodeTimeout: Subcommand = {
     const { report } = session;
     const address = readAddress([word]);
     const timeoutMs = durationMs(milliseconds) ?? leadingInteger(milliseconds);
-    if (timeoutMs < LEAST_TIMEOUT_MS) {
+    if (timeoutMs < MIN_TIMEOUT_MS) {
       report.standardError(
-        `Setting a node timeout of less than ${LEAST_TIMEOUT_MS} milliseconds is a bad idea.`,
+        `Setting a node timeout of less than ${MIN_TIMEOUT_MS} milliseconds is a bad idea.`,
       );
       return false;
     }

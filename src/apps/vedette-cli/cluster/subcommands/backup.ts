@@ -17,15 +17,15 @@ export const backup: Subcommand = {
   async run(session, [word = '', directory = '']) {
     const { report } = session;
     const cluster = await Cluster.load(session, readAddress([word]));
-    const { isSound, problems } = await checkCluster(session, cluster);
+    const { isHealthy, problems } = await checkCluster(session, cluster);
     for (const node of cluster.masters) await saveRdb(session, node, directory);
-    const errorCount = isSound ? 0 : problems.length;
+    const errorCount = isHealthy ? 0 : problems.length;
     const saved = saveConfiguration(session, cluster, inDirectory(directory, 'nodes.json'), errorCount);
     if (!saved) {
       report.ok('[ERR] Failed to back cluster!');
       return false;
     }
-    if (!isSound) {
+    if (!isHealthy) {
       report.warning(
         "*** Cluster seems to have some problems, please be aware of it if you're going to restore this backup.",
       );

@@ -6,7 +6,7 @@ import { Cluster, requireClusterMode, requireEmpty } from '../cluster.js';
 import { ClusterManagerError } from '../errors.js';
 import { formatSlots, resolveAddress, type ClusterNode } from '../node.js';
 import { parseNodeAddress, type NodeAddress } from '../../../../client/cluster-nodes.js';
-import { allocate, countMasters, LEAST_MASTERS, type Allocation } from '../plan/allocation.js';
+import { allocate, countMasters, MIN_MASTERS, type Allocation } from '../plan/allocation.js';
 import {
   affinityOf,
   improveAntiAffinity,
@@ -21,8 +21,8 @@ export const create: Subcommand = {
   arity: -2,
   synopsis: 'host1:port1 ... hostN:portN',
   options: ['replicas <arg>'],
-  async run(session, words) {
-    const nodes = await connectAll(session, words.map(readNodeAddress));
+  async run(session, args) {
+    const nodes = await connectAll(session, args.map(readNodeAddress));
     return createCluster(session, nodes);
   },
 };
@@ -32,10 +32,10 @@ type Role = { readonly slots: SlotSet } | { readonly master: ClusterNode };
 type Roles = ReadonlyMap<ClusterNode, Role>;
 
 async function createCluster(session: ClusterSession, nodes: readonly ClusterNode[]): Promise<boolean> {
-  const { report, questions, options } = session;
+  const { report, prompter, options } = session;
   const roles = planRoles(session, nodes, options.replicas);
   for (const node of nodes) report.line(describe(node, roles));
-  if (!(await questions.confirm('Can I set the above configuration?'))) return true;
+  if (!(await prompter.confirm('Can I set the above configuration?'))) return true;
 
   for (const [node, role] of roles) {
     if ('slots' in role) await node.call('CLUSTER', 'ADDSLOTS', Array.from(role.slots, String));
@@ -45,7 +45,7 @@ async function createCluster(session: ClusterSession, nodes: readonly ClusterNod
   for (const [index, node] of nodes.entries())
     // The command fails at a node that already has an epoch. This is harmless: the epochs only have to differ, and
     // the nodes ensure that themselves.
-    await node.ask('CLUSTER', 'SET-CONFIG-EPOCH', String(index + 1));
+    await node.request('CLUSTER', 'SET-CONFIG-EPOCH', String(index + 1));
   report.info('>>> Sending CLUSTER MEET messages to join the cluster');
   const [first, ...others] = nodes;
   const firstAddress = await resolveAddress(session.platform.network, first!);
@@ -91,12 +91,12 @@ async function connectAll(
 function planRoles(session: ClusterSession, nodes: readonly ClusterNode[], replicas: number): Roles {
   const { report } = session;
   if (replicas < 0) throw new ClusterManagerError('*** ERROR: Invalid configuration for cluster creation.');
-  if (countMasters(nodes.length, replicas) < LEAST_MASTERS) {
+  if (countMasters(nodes.length, replicas) < MIN_MASTERS) {
     throw new ClusterManagerError(
       '*** ERROR: Invalid configuration for cluster creation.\n' +
-        `*** Redis Cluster requires at least ${LEAST_MASTERS} master nodes.\n` +
+        `*** Redis Cluster requires at least ${MIN_MASTERS} master nodes.\n` +
         `*** This is not possible with ${nodes.length} nodes and ${replicas} replicas per node.\n` +
-        `*** At least ${LEAST_MASTERS * (replicas + 1)} nodes are required.`,
+        `*** At least ${MIN_MASTERS * (replicas + 1)} nodes are required.`,
     );
   }
   report.info(`>>> Performing hash slots allocation on ${nodes.length} nodes...`);

@@ -19,14 +19,14 @@ export const importKeys: Subcommand = {
   arity: 1,
   synopsis: 'host:port',
   options: ['from <arg>', 'from-user <arg>', 'from-pass <arg>', 'from-askpass', 'copy', 'replace'],
-  async run(session, words) {
+  async run(session, args) {
     const { report } = session;
-    const address = readAddress(words);
+    const address = readAddress(args);
     const from = readSourceAddress(session.options.from);
     const fromText = `${from.host}:${from.port}`;
     report.info(`>>> Importing data from ${fromText} to cluster ${address.host}:${address.port}`);
     const cluster = await Cluster.load(session, address);
-    if (!(await checkCluster(session, cluster)).isSound) return false;
+    if (!(await checkCluster(session, cluster)).isHealthy) return false;
     const source = await connectNode(session, from, await sourceCredentials(session));
     try {
       if ((await source.info('cluster_enabled')) === '1')
@@ -56,8 +56,8 @@ function readSourceAddress(word: string | null): NodeAddress {
 }
 
 async function sourceCredentials({ terminal, options }: ClusterSession): Promise<Credentials> {
-  const { fromUsername, asksFromPassword } = options;
-  const password = asksFromPassword ? await readPassword(terminal) : options.fromPassword;
+  const { fromUsername, promptsForFromPassword } = options;
+  const password = promptsForFromPassword ? await readPassword(terminal) : options.fromPassword;
   if (password === null) return {};
   return fromUsername === null ? { password } : { username: fromUsername, password };
 }
@@ -90,7 +90,7 @@ async function importSome(
   placed: readonly PlacedKey[],
 ): Promise<boolean> {
   const migrate = ({ key, target }: PlacedKey) =>
-    source.ask(
+    source.request(
       ['MIGRATE', target.host, String(target.port), key, '0', String(options.timeoutMs)],
       migrateCredentials(credentials),
       options.copies ? ['COPY'] : [],

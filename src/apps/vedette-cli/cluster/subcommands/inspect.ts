@@ -12,8 +12,8 @@ export const info: Subcommand = {
   arity: -1,
   synopsis: ANY_NODE,
   options: [],
-  async run(session, words) {
-    const cluster = await Cluster.load(session, readAddress(words));
+  async run(session, args) {
+    const cluster = await Cluster.load(session, readAddress(args));
     await showInfo(session, cluster);
     return true;
   },
@@ -24,10 +24,10 @@ export const check: Subcommand = {
   arity: -1,
   synopsis: ANY_NODE,
   options: ['search-multiple-owners'],
-  async run(session, words) {
-    const cluster = await Cluster.load(session, readAddress(words));
+  async run(session, args) {
+    const cluster = await Cluster.load(session, readAddress(args));
     await showInfo(session, cluster);
-    return (await checkCluster(session, cluster)).isSound;
+    return (await checkCluster(session, cluster)).isHealthy;
   },
 };
 
@@ -36,14 +36,14 @@ export const fix: Subcommand = {
   arity: -1,
   synopsis: ANY_NODE,
   options: ['search-multiple-owners', 'fix-with-unreachable-masters'],
-  async run(session, words) {
-    const cluster = await Cluster.load(session, readAddress(words));
+  async run(session, args) {
+    const cluster = await Cluster.load(session, readAddress(args));
     await showInfo(session, cluster);
-    const { isSound, problems } = await checkCluster(session, cluster, {
+    const { isHealthy, problems } = await checkCluster(session, cluster, {
       repairs: new SlotRepair(session, cluster),
     });
-    if (isSound && problems.length > 0) await waitForAgreement(session, cluster.nodes);
-    return isSound;
+    if (isHealthy && problems.length > 0) await waitForAgreement(session, cluster.nodes);
+    return isHealthy;
   },
 };
 

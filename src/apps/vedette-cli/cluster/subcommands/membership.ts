@@ -14,14 +14,14 @@ export const addNode: Subcommand = {
   arity: 2,
   synopsis: 'new_host:new_port existing_host:existing_port',
   options: ['slave', 'master-id <arg>'],
-  async run(session, [newWord = '', existingWord = '']) {
+  async run(session, [newNodeArg = '', existingNodeArg = '']) {
     const { report, options } = session;
-    const existing = readAddress([existingWord]);
-    const address = readAddress([newWord]);
+    const existing = readAddress([existingNodeArg]);
+    const address = readAddress([newNodeArg]);
     const where = `${existing.host}:${existing.port}`;
     report.info(`>>> Adding node ${address.host}:${address.port} to cluster ${where}`);
     const cluster = await Cluster.load(session, existing);
-    if (!(await checkCluster(session, cluster)).isSound) return false;
+    if (!(await checkCluster(session, cluster)).isHealthy) return false;
     const master = options.addsReplica ? chooseMaster(session, cluster) : null;
     const node = await connectNew(session, address);
     const first = cluster.nodes[0]!;
@@ -109,7 +109,7 @@ async function connectNew(session: ClusterSession, address: NodeAddress): Promis
 /** Copies the functions to the new node, because every master must have the same functions. */
 async function copyFunctions({ report }: ClusterSession, from: ClusterNode, to: ClusterNode): Promise<void> {
   report.info('>>> Getting functions from cluster');
-  const functions = await from.ask('FUNCTION', 'DUMP');
+  const functions = await from.request('FUNCTION', 'DUMP');
   if (typeof functions !== 'string') {
     const reason = functions instanceof ReplyError ? functions.message : 'no functions';
     report.info(

@@ -1,5 +1,5 @@
 /** `rebalance`: gives every master its share of the slots by weight. */
-import { takesEscapeCodes } from '../../../../base/platform/terminal.js';
+import { supportsEscapeCodes } from '../../../../base/platform/terminal.js';
 import { waitForAgreement, waitUntilServing } from '../agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster } from '../cluster.js';
@@ -27,9 +27,9 @@ export const rebalance: Subcommand = {
     'threshold <arg>',
     'replace',
   ],
-  async run(session, words) {
+  async run(session, args) {
     const { report, options } = session;
-    const cluster = await Cluster.load(session, readAddress(words));
+    const cluster = await Cluster.load(session, readAddress(args));
     const weights = readWeights(cluster, options.weights);
     const involved = cluster.masters.filter((node) => options.usesEmptyMasters || node.slots.size > 0);
     const { problems } = await checkCluster(session, cluster, { isQuiet: true });
@@ -71,7 +71,7 @@ async function executeTransfer(
     }
     return;
   }
-  const progress = takesEscapeCodes(terminal, platform.processes.environment)
+  const progress = supportsEscapeCodes(terminal, platform.processes.environment)
     ? new MoveBar(terminal, platform.clock, moves.length)
     : new MoveHashes(report);
   await moveSlots(session, cluster, moves, progress);
@@ -81,9 +81,9 @@ async function executeTransfer(
  * Parses `<id>=<weight>`. The id may be shortened if it stays unique. The weight of a replica has no effect; it is
  * accepted because a master that has lost its last slot may have become a replica.
  */
-function readWeights(cluster: Cluster, words: readonly string[]): Map<ClusterNode, number> {
+function readWeights(cluster: Cluster, args: readonly string[]): Map<ClusterNode, number> {
   const weights = new Map<ClusterNode, number>();
-  for (const word of words) {
+  for (const word of args) {
     const separator = word.indexOf('=');
     if (separator < 0) throw new ClusterManagerError(`*** invalid input ${word}`);
     const prefix = toLowerAscii(word.slice(0, separator));

@@ -1,5 +1,5 @@
 /** `reshard`: moves slots from some or all masters to one master. Prompts for options that are missing on the command line. */
-import { takesEscapeCodes } from '../../../../base/platform/terminal.js';
+import { supportsEscapeCodes } from '../../../../base/platform/terminal.js';
 import { waitForAgreement, waitUntilServing } from '../agreement.js';
 import { checkCluster } from '../check.js';
 import { Cluster } from '../cluster.js';
@@ -17,9 +17,9 @@ export const reshard: Subcommand = {
   arity: -1,
   synopsis: ANY_NODE,
   options: ['from <arg>', 'to <arg>', 'slots <arg>', 'yes', 'timeout <arg>', 'pipeline <arg>', 'replace'],
-  async run(session, words) {
+  async run(session, args) {
     const { report } = session;
-    const cluster = await Cluster.load(session, readAddress(words));
+    const cluster = await Cluster.load(session, readAddress(args));
     const { problems } = await checkCluster(session, cluster);
     if (problems.length > 0) {
       report.standardError('*** Please fix your cluster problems before resharding');
@@ -38,18 +38,18 @@ export const reshard: Subcommand = {
   },
 };
 
-async function readSlotCount({ options, questions }: ClusterSession): Promise<number> {
+async function readSlotCount({ options, prompter }: ClusterSession): Promise<number> {
   if (options.slots > 0) return options.slots;
   for (;;) {
-    const answer = await questions.ask(`How many slots do you want to move (from 1 to ${SLOT_COUNT})? `);
+    const answer = await prompter.prompt(`How many slots do you want to move (from 1 to ${SLOT_COUNT})? `);
     const count = /^[0-9]{1,5}$/.test(answer) ? Number(answer) : 0;
     if (count >= 1 && count <= SLOT_COUNT) return count;
   }
 }
 
-async function readTarget({ options, questions }: ClusterSession, cluster: Cluster): Promise<ClusterNode> {
+async function readTarget({ options, prompter }: ClusterSession, cluster: Cluster): Promise<ClusterNode> {
   let id = options.to ?? '';
-  while (id === '') id = await questions.ask('What is the receiving node ID? ');
+  while (id === '') id = await prompter.prompt('What is the receiving node ID? ');
   return masterNamed(cluster, id);
 }
 
@@ -60,7 +60,9 @@ async function readSources(
 ): Promise<readonly ClusterNode[]> {
   const { report, options } = session;
   const sources: ClusterNode[] = [];
-  for await (const id of options.from === null ? askForSources(session, sources) : options.from.split(',')) {
+  for await (const id of options.from === null
+    ? promptForSources(session, sources)
+    : options.from.split(',')) {
     if (id === '') continue;
     if (id === 'all') return cluster.masters.filter((node) => node !== target);
     const source = masterNamed(cluster, id);
@@ -73,15 +75,15 @@ async function readSources(
 }
 
 /** @param sources the sources accepted so far, for the number in the prompt */
-async function* askForSources(
-  { report, questions }: ClusterSession,
+async function* promptForSources(
+  { report, prompter }: ClusterSession,
   sources: readonly ClusterNode[],
 ): AsyncGenerator<string> {
   report.line('Please enter all the source node IDs.');
   report.line("  Type 'all' to use all the nodes as source nodes for the hash slots.");
   report.line("  Type 'done' once you entered all the source nodes IDs.");
   for (;;) {
-    const answer = await questions.ask(`Source node #${sources.length + 1}: `);
+    const answer = await prompter.prompt(`Source node #${sources.length + 1}: `);
     if (answer === 'done') return;
     yield answer;
   }
@@ -109,16 +111,18 @@ function showPlan(
   for (const { slot, source } of moves) report.line(`    Moving slot ${slot} from ${source.id}`);
 }
 
-async function confirmPlan({ options, questions }: ClusterSession): Promise<boolean> {
+async function confirmPlan({ options, prompter }: ClusterSession): Promise<boolean> {
   if (options.alwaysYes) return true;
-  return (await questions.ask('Do you want to proceed with the proposed reshard plan (yes/no)? ')) === 'yes';
+  return (
+    (await prompter.prompt('Do you want to proceed with the proposed reshard plan (yes/no)? ')) === 'yes'
+  );
 }
 
 function progressOf(
   { terminal, platform, report }: ClusterSession,
   moves: readonly NodeMove[],
 ): MoveProgress {
-  return takesEscapeCodes(terminal, platform.processes.environment)
+  return supportsEscapeCodes(terminal, platform.processes.environment)
     ? new MoveBar(terminal, platform.clock, moves.length)
     : new MoveLines(report, moves);
 }

@@ -12,7 +12,7 @@ export interface Subcommand {
   /** The options without `--cluster-`, for `help`. */
   readonly options: readonly string[];
   /** Resolves to true for exit status 0 and false for 1. @throws ClusterManagerError for exit status 1 as well */
-  run(session: ClusterSession, words: readonly string[]): Promise<boolean>;
+  run(session: ClusterSession, args: readonly string[]): Promise<boolean>;
 }
 
 /** The synopsis of subcommands that accept any node of the cluster. */
@@ -23,8 +23,8 @@ const INVALID_ADDRESS =
   'port (ie. 120.0.0.1 7000)';
 
 /** Parses `host:port`, or host and port as two arguments. @throws ClusterManagerError for anything else */
-export function readAddress(words: readonly string[]): NodeAddress {
-  const [first = '', second] = words;
+export function readAddress(args: readonly string[]): NodeAddress {
+  const [first = '', second] = args;
   const address = parseNodeAddress(second === undefined ? first : `${first}:${second}`);
   if (address === null || address.host === '' || address.port === 0 || address.port > 65535)
     throw new ClusterManagerError(INVALID_ADDRESS, 'errors');

@@ -8,7 +8,7 @@ import { argumentsOf, CommandScanner } from '../../../../proxy/framing/command-s
 import { isErrorReply, ReplyScanner, ReplyType } from '../../../../proxy/framing/reply-scanner.js';
 import { toLowerAscii } from '../../../../base/resp/ascii.js';
 import type { Tap } from '../../../topologies/fault-network.js';
-import { NO_REPLY, type Outcome, type Unanswered } from '../trial/operations.js';
+import { NO_REPLY, type Outcome, type PendingCommand } from '../trial/operations.js';
 import {
   hasChangedNothing,
   isIdempotent,
@@ -84,16 +84,16 @@ export class ConnectionTap implements Tap {
   toClient(bytes: Buffer): Buffer {
     if (this.isClosed) return Buffer.concat([...this.held.splice(0), bytes]);
     const { frames, invalid } = this.replies.feed(bytes);
-    return Buffer.concat([...frames.flatMap((frame) => this.takeReply(frame)), invalid]);
+    return Buffer.concat([...frames.flatMap((frame) => this.handleReply(frame)), invalid]);
   }
 
   close(): void {
-    this.failUnanswered(Infinity);
+    this.failPending(Infinity);
     this.pending = [];
     this.isClosed = true;
   }
 
-  unanswered(): Unanswered[] {
+  pendingCommands(): PendingCommand[] {
     const { server } = this.endpoint;
     return this.pending.map(({ request: { command, kind }, sentMs }) => ({
       server,
@@ -104,7 +104,7 @@ export class ConnectionTap implements Tap {
   }
 
   /** Counts the commands that were sent before this time and have no reply as failed. */
-  failUnanswered(beforeMs: number): void {
+  failPending(beforeMs: number): void {
     const outcome = { kind: 'failed', error: NO_REPLY, server: this.endpoint.server } as const;
     for (const each of this.pending) if (each.sentMs < beforeMs) this.finish(each, outcome);
   }
@@ -119,7 +119,7 @@ export class ConnectionTap implements Tap {
     const isSubscription = SUBSCRIPTION.test(start);
     if (ENDS_PAIRING.test(start) || (isSubscription && !this.hasPushes)) this.isPaired = false;
     if (LOOK_UP.test(start)) traffic.lookUps.push({ server: this.endpoint.server, atMs: source.nowMs() });
-    else if (start === 'client setinfo') this.noteLibrary(args);
+    else if (start === 'client setinfo') this.recordLibrary(args);
     else if (/^hello [23]$/.test(start)) this.hasPushes = start.endsWith('3');
     const request = this.requestOf(args, frame);
     const { kind, key, command, unrepeatable } = request;
@@ -138,7 +138,7 @@ export class ConnectionTap implements Tap {
     ];
   }
 
-  private noteLibrary([, , field = '', value = '']: readonly string[]): void {
+  private recordLibrary([, , field = '', value = '']: readonly string[]): void {
     const text = value.slice(0, READ_REPLY_BYTES);
     this.library = { ...this.library, [toLowerAscii(field) === 'lib-name' ? 'name' : 'version']: text };
     if (this.library.name !== '' && this.library.version !== '')
@@ -176,7 +176,7 @@ export class ConnectionTap implements Tap {
   }
 
   /** @returns the replies that the program gets now */
-  private takeReply(reply: Buffer): Buffer[] {
+  private handleReply(reply: Buffer): Buffer[] {
     const [first] = this.pending;
     const type: ReplyType = reply[0];
     if (type === ReplyType.Push) {
@@ -193,11 +193,11 @@ export class ConnectionTap implements Tap {
       first.write.isMarked = !isErrorReply(reply);
     }
     const passed = this.held.length === 0 ? [reply] : this.held.splice(0);
-    this.noteReply(this.pending.shift(), passed[0]);
+    this.recordReply(this.pending.shift(), passed[0]);
     return passed;
   }
 
-  private noteReply(pending: Pending | undefined, reply: Buffer): void {
+  private recordReply(pending: Pending | undefined, reply: Buffer): void {
     const { traffic } = this;
     const { server, shard } = this.endpoint;
     const error = isErrorReply(reply) ? codeOf(reply) : null;

@@ -17,7 +17,7 @@ export interface Markers {
 export type MarkersOf = (write: Write) => Markers | undefined;
 
 /** Reads the markers from the masters, and deletes their keys so that the user's check sees only the program's data. */
-export async function takeMarkers(roles: Roles, { writes, markerKeys }: Traffic): Promise<MarkersOf> {
+export async function collectMarkers(roles: Roles, { writes, markerKeys }: Traffic): Promise<MarkersOf> {
   const keyOf = ({ shard, database }: Write): string => `${shard} ${database}`;
   const samples = new Map(writes.filter(({ shard }) => shard !== null).map((write) => [keyOf(write), write]));
   const found = new Map<string, Markers>();
@@ -58,7 +58,7 @@ export function checkWrites(
       intact.add(markers);
       survivors.add(write);
     } else if (write.mayBeLost) {
-      const doubt = doubtAbout(write, markers, intact);
+      const doubt = reasonUnchecked(write, markers, intact);
       if (doubt === null) lostWrites.push(write.number);
       else unchecked[doubt] = (unchecked[doubt] ?? 0) + 1;
     }
@@ -67,7 +67,7 @@ export function checkWrites(
 }
 
 /** The reason why a missing marker proves no loss; null if it does. */
-function doubtAbout(
+function reasonUnchecked(
   write: Write,
   markers: Markers | undefined,
   intact: ReadonlySet<Markers>,

@@ -9,14 +9,14 @@ import { ReservedPorts } from '../../../topologies/ports/reserved-ports.js';
 import { defaultLimitMs } from '../../../topologies/wait.js';
 import { topologyOf, type Program } from '../settings.js';
 import { sum } from '../statistics.js';
-import { MAJORITY_SIDE, OWN_SIDE } from '../trial/faults.js';
+import { MAJORITY_SIDE, HARNESS_SIDE } from '../trial/faults.js';
 import type { Load, OpenLoad, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
-import { PROXY, writtenTo, type Operation, type Unanswered } from '../trial/operations.js';
-import { serverName } from '../trial/subject.js';
+import { PROXY, writtenTo, type Operation, type PendingCommand } from '../trial/operations.js';
+import { serverName } from '../trial/trial-topology.js';
 import { CommandFacts } from './command-facts.js';
 import { ConnectionTap, type Endpoint } from './connection-tap.js';
-import { checkWrites, takeMarkers } from './markers.js';
+import { checkWrites, collectMarkers } from './markers.js';
 import { RunningProgram } from './running-program.js';
 import { Traffic } from './traffic.js';
 
@@ -37,7 +37,7 @@ export function programLoads(program: Program): OpenLoad {
 class ProgramLoad implements Load {
   readonly clientCount = 1;
   /** A proxy is a sidecar, so it is cut off with the program. */
-  readonly strandedClients = [MAJORITY_SIDE, OWN_SIDE];
+  readonly strandedClients = [MAJORITY_SIDE, HARNESS_SIDE];
   private readonly traffic: Traffic;
   private readonly ports: ReservedPorts;
   private readonly taps = new Set<ConnectionTap>();
@@ -111,8 +111,8 @@ class ProgramLoad implements Load {
     return counts.indexOf(maxOf(counts));
   }
 
-  unanswered(): readonly Unanswered[] {
-    return [...this.taps].flatMap((tap) => tap.unanswered());
+  pendingCommands(): readonly PendingCommand[] {
+    return [...this.taps].flatMap((tap) => tap.pendingCommands());
   }
 
   async finish(): Promise<LoadReport> {
@@ -120,11 +120,11 @@ class ProgramLoad implements Load {
     const { platform, subject } = this.context;
     const running = this.running!;
     const { hasExited: hasExitedEarly, output: earlierOutput } = running;
-    for (const tap of this.taps) tap.failUnanswered(platform.clock.monotonicMs() - OVERDUE_MS);
+    for (const tap of this.taps) tap.failPending(platform.clock.monotonicMs() - OVERDUE_MS);
     traffic.stop();
     await running.stop();
     subject.topology.network!.tapFor = () => null;
-    const checked = checkWrites(traffic, await takeMarkers(subject.roles, traffic));
+    const checked = checkWrites(traffic, await collectMarkers(subject.roles, traffic));
     const { exitStatus, output, endMs } = running;
     const result = {
       exitStatus,
@@ -164,7 +164,7 @@ class ProgramLoad implements Load {
       return endpoint === undefined ? null : this.track(new ConnectionTap(this.traffic, facts, endpoint));
     };
     if (proxy === null) return null;
-    const port = (await this.ports.take(1))[0]!;
+    const port = (await this.ports.reserve(1))[0]!;
     endpoints.set(port, { shard: masters.length === 1 ? 0 : null, server: PROXY });
     await network.forward(port, proxy);
     return { host: RELAY_HOST, port };

@@ -5,7 +5,7 @@
  * its own number in a key of the same shard. A server replicates and logs the two together, so the write is lost if its bit is.
  */
 import type { Library } from '../results.js';
-import type { LookUp, Operation } from '../trial/operations.js';
+import type { MasterLookup, Operation } from '../trial/operations.js';
 
 export const MARKER_PREFIX = 'vedette:acknowledged:';
 
@@ -41,7 +41,7 @@ export class Traffic {
   readonly markerKeys: readonly string[];
   /** Writes on connections whose replies cannot be told apart, such as those of a subscriber in RESP2. */
   unpairedWrites = 0;
-  readonly lookUps: LookUp[] = [];
+  readonly lookUps: MasterLookup[] = [];
   /** The client libraries that the program uses, by name. */
   readonly libraries = new Map<string, Library>();
   private isStopped = false;

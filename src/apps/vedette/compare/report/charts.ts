@@ -1,7 +1,7 @@
 /** The charts of one fault, as plain data for Chart.js. Pure. */
 import type { ChartConfiguration, ChartDataset } from 'chart.js';
 import { maxOf } from '../../../../base/platform/arrays.js';
-import { firstOf, nameOfColumn } from '../figures.js';
+import { firstOf, nameOfColumn } from '../column-statistics.js';
 import type { ColumnResults, TrialResult } from '../results.js';
 import { median, sum } from '../statistics.js';
 import type { Row } from './report.js';
@@ -141,13 +141,13 @@ export function stepMsOf(columns: readonly ColumnResults[]): number {
         sum(acknowledged.slice(0, -fromMs / bucketMs)) / Math.max(bucketMs, -fromMs),
     ),
   );
-  const longestMs = maxOf(
+  const maxMs = maxOf(
     columns.flatMap(({ trials }) =>
       trials.map(({ throughput }) => throughput.acknowledged.length * throughput.bucketMs),
     ),
   );
   const isReadable = (ms: number): boolean =>
-    ms * (median(perMs) ?? 0) >= MIN_OPERATIONS_PER_STEP && ms * MAX_STEPS >= longestMs;
+    ms * (median(perMs) ?? 0) >= MIN_OPERATIONS_PER_STEP && ms * MAX_STEPS >= maxMs;
   return STEPS_MS.find(isReadable) ?? maxOf(STEPS_MS);
 }
 

@@ -1,12 +1,12 @@
 /** Renders a report as one HTML file that includes all data and the charting library. */
-import { pageFilePath } from '../../../../operations/monitoring/page-files.js';
+import { pageFilePath } from '../../../../operations/monitoring/dashboard-files.js';
 import type { Platform } from '../../../../base/platform/platform.js';
 import { resultsFileOf } from '../results-file.js';
 import type { Cell } from '../verdict/scorecard.js';
 import { chartsOf, type ReportChart } from './charts.js';
 import { escape } from './markup.js';
 import { DRAW, STYLE } from './page-assets.js';
-import { STATUS_WORDS, type CauseSection, type Remark, type Report, type Row } from './report.js';
+import { STATUS_LABELS, type CauseSection, type Remark, type Report, type Row } from './report.js';
 import { TABLE_CAPTION, tableOf } from './table.js';
 
 const METHOD = `All processes run on one machine. The pause is the longest time between two acknowledged writes to keys of the
@@ -73,7 +73,7 @@ ${body.join('\n')}
 }
 
 function cellHtml({ status, summary, findings }: Cell): string {
-  const text = `<b>${STATUS_WORDS[status]}</b> ${escape(summary)}`;
+  const text = `<b>${STATUS_LABELS[status]}</b> ${escape(summary)}`;
   return `<td class="${status}">${status === 'fail' ? `<a href="#cause-${findings[0].cause}">${text}</a>` : text}</td>`;
 }
 

@@ -11,10 +11,10 @@ export function renderJunit({ cells, topologies, warnings, caption, setup }: Rep
     ...setup.flatMap(({ label, lines }) => lines.map((line) => `${label}: ${line}`)),
   ];
   const suites = topologies.flatMap((name) => {
-    const own = cells.filter(({ topology }) => topology === name);
+    const suiteCells = cells.filter(({ topology }) => topology === name);
     return [
-      `  <testsuite name="${escape(name)}" ${countsOf(own)}>`,
-      ...own.map(
+      `  <testsuite name="${escape(name)}" ${countsOf(suiteCells)}>`,
+      ...suiteCells.map(
         (cell) =>
           `    <testcase classname="${escape(name)}" name="${escape(cell.fault)}">${outcomeOf(cell)}</testcase>`,
       ),

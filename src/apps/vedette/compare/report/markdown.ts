@@ -1,5 +1,5 @@
 /** Renders a report as Markdown, for the summary of a CI job. Pure. */
-import { STATUS_WORDS, type Remark, type Report } from './report.js';
+import { STATUS_LABELS, type Remark, type Report } from './report.js';
 
 const ICONS = { pass: '✅', fail: '❌', skipped: '➖', unmeasured: '⚠️' } as const;
 
@@ -14,7 +14,7 @@ export function renderMarkdown(report: Report): string {
         `\`${fault}\`: ${description}`,
         ...cells.map(
           ({ status, summary }) =>
-            `${ICONS[status]} ${STATUS_WORDS[status]}${summary === '' ? '' : `: ${summary}`}`,
+            `${ICONS[status]} ${STATUS_LABELS[status]}${summary === '' ? '' : `: ${summary}`}`,
         ),
       ]),
     ),

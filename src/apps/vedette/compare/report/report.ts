@@ -1,6 +1,6 @@
 /** The content of a report. The terminal, HTML, Markdown and JUnit only arrange it. Pure. */
 import { counted } from '../../../../base/text/format.js';
-import { formatSeconds, nameOfColumn, triedOf } from '../figures.js';
+import { formatSeconds, nameOfColumn, triedOf } from '../column-statistics.js';
 import type { ColumnResults, CompareResults } from '../results.js';
 import { FAULT_TEXTS, type Fault, type Limits } from '../settings.js';
 import { CAUSES, type Cause } from '../verdict/causes.js';
@@ -46,7 +46,7 @@ export interface Remark {
   readonly text: string;
 }
 
-export const STATUS_WORDS: Readonly<Record<Cell['status'], string>> = {
+export const STATUS_LABELS: Readonly<Record<Cell['status'], string>> = {
   pass: 'pass',
   fail: 'FAIL',
   skipped: 'skipped',
@@ -107,26 +107,26 @@ function causesOf(cells: readonly Cell[]): CauseSection[] {
     cell.findings.map((finding) => ({ cell, finding, text: finding.evidence })),
   );
   return (Object.keys(CAUSES) as Cause[]).flatMap((cause) => {
-    const own = all.filter(({ finding }) => finding.cause === cause);
-    if (own.length === 0) return [];
-    const faults = new Set(own.map(({ cell }) => cell.fault));
+    const causeFindings = all.filter(({ finding }) => finding.cause === cause);
+    if (causeFindings.length === 0) return [];
+    const faults = new Set(causeFindings.map(({ cell }) => cell.fault));
     const survivors = [...new Set(cells.map(({ topology }) => topology))].filter((name) =>
       cells.every(
         ({ topology, fault, status }) => topology !== name || !faults.has(fault) || status === 'pass',
       ),
     );
     // Remedies that change a client library's settings come first.
-    const remedies = own
+    const remedies = causeFindings
       .flatMap(({ finding }) => finding.remedies)
       .sort((a, b) => Number(b.startsWith('For ')) - Number(a.startsWith('For ')));
     const proof = `In this run, ${listOf(survivors)} passed ${faults.size === 1 ? 'this fault' : 'these faults'}.`;
     return {
       cause,
       title: CAUSES[cause][1],
-      occurrences: remarksOf(own),
+      occurrences: remarksOf(causeFindings),
       remedies: [...new Set(remedies), ...(survivors.length === 0 ? [] : [proof])],
       output:
-        own
+        causeFindings
           .find(({ finding }) => finding.output?.trim())
           ?.finding.output?.trimEnd()
           .split('\n')
@@ -140,11 +140,11 @@ function causesOf(cells: readonly Cell[]): CauseSection[] {
 function remarksOf(all: readonly { readonly cell: Cell; readonly text: string }[]): Remark[] {
   return [...new Set(all.map(({ text }) => text))].map((text) => {
     const cells = all.filter((each) => each.text === text).map(({ cell }) => cell);
-    const places = [...new Set(cells.map(({ topology }) => topology))].map((name) => {
+    const locations = [...new Set(cells.map(({ topology }) => topology))].map((name) => {
       const faults = cells.filter(({ topology }) => topology === name).map(({ fault }) => fault);
       return `${name}, ${faults.join(', ')}`;
     });
-    return { where: places.join('; '), text };
+    return { where: locations.join('; '), text };
   });
 }
 

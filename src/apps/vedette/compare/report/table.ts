@@ -9,7 +9,7 @@ import {
   totalOf,
   uncheckedIn,
   type Spread,
-} from '../figures.js';
+} from '../column-statistics.js';
 import { PHASES, type ColumnResults, type Phase } from '../results.js';
 
 /** A row of a table: its label, and a cell for each column. */

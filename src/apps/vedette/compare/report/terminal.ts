@@ -1,7 +1,7 @@
 /** Renders a report for a terminal of 80 columns. Pure. */
 import type { Screen } from '../../screen.js';
 import { COLUMNS, wrappedTable, wrapText } from '../../text-layout.js';
-import { STATUS_WORDS, type Report } from './report.js';
+import { STATUS_LABELS, type Report } from './report.js';
 import { TABLE_CAPTION, tableOf, type Table } from './table.js';
 
 const SCORES_IN_A_LINE = 5;
@@ -13,7 +13,7 @@ export function renderTerminal(report: Report, { bold, green, red }: Screen['col
     headings: topologies,
     rows: rows.map(({ fault, cells }) => ({
       label: fault,
-      cells: cells.map(({ status, summary }) => `${STATUS_WORDS[status]}\n${summary}`.trimEnd()),
+      cells: cells.map(({ status, summary }) => `${STATUS_LABELS[status]}\n${summary}`.trimEnd()),
     })),
   };
   const colored = (line: string): string =>
@@ -57,7 +57,7 @@ function tablesOf({ headings, rows }: Table, maxColumns: number, isText: boolean
   const size = Math.ceil(headings.length / count);
   return Array.from({ length: count }, (_, index) => {
     const part = (cells: readonly string[]): string[] => cells.slice(index * size, (index + 1) * size);
-    const ownRows = rows.map(({ label, cells }) => [label, ...part(cells)]);
-    return wrappedTable([['', ...part(headings)], ...ownRows], (column) => column > 0 && !isText);
+    const partRows = rows.map(({ label, cells }) => [label, ...part(cells)]);
+    return wrappedTable([['', ...part(headings)], ...partRows], (column) => column > 0 && !isText);
   });
 }

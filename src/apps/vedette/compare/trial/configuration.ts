@@ -1,13 +1,13 @@
 /** Adapts the user's configuration for a trial, and lists all differences for the report. Pure. */
 import { linesWith } from '../../../topologies/configuration.js';
 import { guardSetting } from '../../../topologies/guards.js';
-import { CONTROL_USER, lastValue, type Words } from '../../../topologies/imported/access.js';
+import { CONTROL_USER, lastValue, type LineArgs } from '../../../topologies/imported/access.js';
 import {
   textOfLines,
   type ImportedConfiguration,
 } from '../../../topologies/imported/imported-configuration.js';
-import { servedConfiguration } from '../../up/up-serve.js';
-import { identityOf, nameOfColumn } from '../figures.js';
+import { memberConfiguration } from '../../up/up-serve.js';
+import { identityOf, nameOfColumn } from '../column-statistics.js';
 import { MARKER_PREFIX } from '../program/traffic.js';
 import { columnsOf, type Column, type CompareSettings } from '../settings.js';
 
@@ -19,7 +19,7 @@ export function configurationOf(
   { program }: Pick<CompareSettings, 'program'>,
 ): ImportedConfiguration | null {
   if (imported === undefined) return null;
-  const isKept = ([name]: Words): boolean => variant !== 'guarded' || name !== GUARDS;
+  const isKept = ([name]: LineArgs): boolean => variant !== 'guarded' || name !== GUARDS;
   const serverLines = imported.serverLines.filter(isKept);
   return {
     ...imported,
@@ -28,10 +28,10 @@ export function configurationOf(
   };
 }
 
-function allowingMarkers(lines: readonly Words[]): Words[] {
+function allowingMarkers(lines: readonly LineArgs[]): LineArgs[] {
   return lines
     .filter(([name, command]) => name !== 'rename-command' || !/^setbit$/i.test(command))
-    .map((words) => (words[0] === 'user' ? [...words, `(+setbit ~${MARKER_PREFIX}*)`] : words));
+    .map((args) => (args[0] === 'user' ? [...args, `(+setbit ~${MARKER_PREFIX}*)`] : args));
 }
 
 /** Whether an acknowledged write can be in a file that is not synced yet. Snapshots are synced before they count. */
@@ -63,19 +63,23 @@ export function changesOf(settings: CompareSettings): string[] {
     ...columns.flatMap(({ engine }) => engine.imported?.notes ?? []),
     ...changes.filter(([applies]) => applies).map(([, text]) => text),
     ...columns.flatMap((column) => {
-      const own = ownChangesOf(column, settings, column.engine.imported ?? imported);
+      const columnChanges = columnChangesOf(column, settings, column.engine.imported ?? imported);
       const name = nameOfColumn({ ...column, ...identityOf(column.engine) });
-      return own.length === 0 ? [] : [`${name}: ${own.join('; ')}.`];
+      return columnChanges.length === 0 ? [] : [`${name}: ${columnChanges.join('; ')}.`];
     }),
   ];
   return [...new Set(all)];
 }
 
-function ownChangesOf(column: Column, settings: CompareSettings, imported: ImportedConfiguration): string[] {
+function columnChangesOf(
+  column: Column,
+  settings: CompareSettings,
+  imported: ImportedConfiguration,
+): string[] {
   const { variant, mode, durability, electionDelay, engine } = column;
   if (engine.name === 'stock') return [];
   if (variant === 'served') {
-    const { managed } = servedConfiguration(imported);
+    const { managed } = memberConfiguration(imported);
     return [
       settings.overridesTimeouts ? `--down-after ${settings.downAfterMs}` : 'its default timeouts',
       'an append-only file with appendfsync always',

@@ -16,7 +16,7 @@ export const CUT_OFF_SIDE = 'clients-cut-off';
  * The side of the observer and the proxy in this process. They have a separate address, so that they are not mistaken for the user's
  * program.
  */
-export const OWN_SIDE = 'compare';
+export const HARNESS_SIDE = 'compare';
 
 /** How often a flapping master is cut off. */
 export const FLAPS = 5;
@@ -54,7 +54,7 @@ export async function injectFault(fault: Fault, context: FaultContext): Promise<
   const { control, master, disk, interruption } = context;
   const { members } = control.topology;
   const others = members.filter((member) => member !== master);
-  const rest = [...others.map(({ name }) => name), MAJORITY_SIDE, OWN_SIDE];
+  const rest = [...others.map(({ name }) => name), MAJORITY_SIDE, HARNESS_SIDE];
   switch (fault) {
     case 'kill':
       return control.kill(master);

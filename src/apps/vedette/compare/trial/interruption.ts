@@ -1,6 +1,6 @@
 /** Ends the trials at Ctrl-C or another signal that ends a process. */
 import type { Platform } from '../../../../base/platform/platform.js';
-import { onAskedToEnd } from '../../signals.js';
+import { onTerminationSignal } from '../../signals.js';
 
 /** The current trial was interrupted by a signal. */
 export class Interrupted extends Error {
@@ -18,7 +18,7 @@ export class Interruption {
 
   constructor(platform: Pick<Platform, 'processes'>) {
     this.signalled = new Promise((_, reject) => {
-      this.stopListening = onAskedToEnd(platform, (signal) => {
+      this.stopListening = onTerminationSignal(platform, (signal) => {
         this.interrupted ??= new Interrupted(signal);
         reject(this.interrupted);
       });

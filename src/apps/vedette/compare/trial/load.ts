@@ -4,8 +4,8 @@ import type { Platform } from '../../../../base/platform/platform.js';
 import type { Column, CompareSettings, Fault } from '../settings.js';
 import type { Interruption } from './interruption.js';
 import type { LoadReport } from './observation.js';
-import type { Operation, Unanswered } from './operations.js';
-import type { Subject } from './subject.js';
+import type { Operation, PendingCommand } from './operations.js';
+import type { TrialTopology } from './trial-topology.js';
 
 export interface Load {
   /** The operations in the order of their outcomes. The list grows during the trial. */
@@ -22,7 +22,7 @@ export interface Load {
   start(): Promise<void>;
   /** The shard whose master gets the fault. @throws LabError NOT_READY if the clients have ended */
   chooseShard(): number;
-  unanswered(): readonly Unanswered[];
+  pendingCommands(): readonly PendingCommand[];
   /** Stops the clients, and checks their writes against the data. */
   finish(): Promise<LoadReport>;
   /** Called after a failure too. */
@@ -34,7 +34,7 @@ export interface TrialContext {
   readonly fault: Fault;
   readonly column: Column;
   readonly settings: CompareSettings;
-  readonly subject: Subject;
+  readonly subject: TrialTopology;
   readonly interruption: Interruption;
 }
 

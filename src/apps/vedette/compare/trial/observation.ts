@@ -2,7 +2,7 @@
 import type { Step } from '../../../../operations/monitoring/history/failovers.js';
 import type { CheckResult, Evidence, ProgramResult } from '../results.js';
 import type { Fault, Mode } from '../settings.js';
-import type { LookUp, Operation, Unanswered } from './operations.js';
+import type { MasterLookup, Operation, PendingCommand } from './operations.js';
 
 export interface Observation extends LoadReport {
   readonly mode: Mode;
@@ -17,7 +17,7 @@ export interface Observation extends LoadReport {
   /** The end of the fault: killed processes were started again, cut links were restored. */
   readonly repairMs: number;
   /** The commands that were still waiting for a reply at the end of the fault. */
-  readonly unanswered: readonly Unanswered[];
+  readonly unanswered: readonly PendingCommand[];
   /** The time at which the servers were back, after a fault that needs no failover; null if they never came back or never went down. */
   readonly restoredMs: number | null;
   /** The time at which all members ran, agreed and were synchronised again; null: not within the trial. */
@@ -44,7 +44,7 @@ export interface LoadReport extends Pick<Evidence, 'unchecked'> {
   /** Only if the user's program was the client. */
   readonly program?: {
     readonly result: ProgramResult;
-    readonly lookUps: readonly LookUp[];
+    readonly lookUps: readonly MasterLookup[];
     /** Whether the program wrote through a proxy, and so could not look up the master. */
     readonly usesProxy: boolean;
   };

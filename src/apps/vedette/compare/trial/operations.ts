@@ -41,7 +41,7 @@ export type Outcome =
     };
 
 /** A command that has no reply yet. */
-export interface Unanswered {
+export interface PendingCommand {
   readonly server: string;
   readonly command: string;
   readonly sentMs: number;
@@ -50,7 +50,7 @@ export interface Unanswered {
 }
 
 /** A request to a sentinel for the master, or to a node for the slots. */
-export interface LookUp {
+export interface MasterLookup {
   readonly server: string;
   readonly atMs: number;
 }
@@ -66,13 +66,13 @@ export function writtenTo({ kind, outcome }: Operation): string | null {
  */
 export function strandedAt(
   formerMaster: string,
-  unanswered: readonly Unanswered[],
+  pendingCommands: readonly PendingCommand[],
   movedCommands: ReadonlySet<string | undefined>,
-): Unanswered[] {
+): PendingCommand[] {
   const elsewhere = new Set(
-    unanswered.filter(({ server }) => server !== formerMaster).map(({ command }) => command),
+    pendingCommands.filter(({ server }) => server !== formerMaster).map(({ command }) => command),
   );
-  return unanswered.filter(
+  return pendingCommands.filter(
     ({ server, command, isOperation }) =>
       server === formerMaster && isOperation && !movedCommands.has(command) && !elsewhere.has(command),
   );

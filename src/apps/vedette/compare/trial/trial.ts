@@ -19,7 +19,7 @@ import { endFault, injectFault, LASTING_TIMEOUTS, needsNetwork, type FaultContex
 import type { Load, OpenLoad, TrialContext } from './load.js';
 import type { Observation, TimedEvent } from './observation.js';
 import { activitiesOf, regularWrites, strandedAt, writtenTo, type Operation } from './operations.js';
-import { serverName, startSubject } from './subject.js';
+import { serverName, startTrialTopology } from './trial-topology.js';
 import { runUserCheck } from './user-check.js';
 
 /** Time before the fault. */
@@ -51,7 +51,7 @@ export async function runTrial(plan: Omit<TrialContext, 'subject'>, openLoad: Op
   const disk = fault === 'power' && hasUnsyncedWrites(column) ? await VolatileDisk.open(platform) : null;
   const hasRelays = needsNetwork(fault) || settings.program !== undefined;
   try {
-    const subject = await startSubject(platform, column, settings, {
+    const subject = await startTrialTopology(platform, column, settings, {
       ...(hasRelays ? { network: new FaultNetwork(platform) } : {}),
       ...(disk === null ? {} : { directory: disk.directory }),
     });
@@ -105,7 +105,7 @@ class RunningTrial {
     const shard = load.chooseShard();
     const master = subject.masters[shard]!;
     this.faulted = { address: serverName(master), shard };
-    await control.roles.noteMasters();
+    await control.roles.recordMasters();
     const { strandedClients } = load;
     const faults: FaultContext = {
       platform,
@@ -132,7 +132,7 @@ class RunningTrial {
     const failoverMs = fault === 'power' ? null : await this.waitForFailover(faultMs);
     // The return of the former master would hide a client that does not follow the failover.
     if (failoverMs !== null) await this.waitForMove(failoverMs);
-    const [repairMs, unanswered] = [this.nowMs(), load.unanswered()];
+    const [repairMs, pendingCommands] = [this.nowMs(), load.pendingCommands()];
     await this.explain('writes', load.operations);
     await endFault(faults);
     const rejoinedMs = await this.waitForRecovery(failoverMs);
@@ -155,7 +155,7 @@ class RunningTrial {
       faultMs,
       failoverMs,
       repairMs,
-      unanswered,
+      unanswered: pendingCommands,
       restoredMs: restored[fault] ?? null,
       rejoinedMs,
       stallMs,
@@ -176,11 +176,11 @@ class RunningTrial {
   private async waitForFailover(faultMs: number): Promise<number | null> {
     const { timeoutMs } = this;
     const { fault, column, subject } = this.context;
-    let askedMs = faultMs;
+    let polledAtMs = faultMs;
     const hasFailedOver = async (): Promise<boolean> => {
       if (this.events.some(({ event, atMs }) => event === 'promoted' && atMs >= faultMs)) return true;
-      if (this.nowMs() - askedMs < ROLES_INTERVAL_MS) return false;
-      askedMs = this.nowMs();
+      if (this.nowMs() - polledAtMs < ROLES_INTERVAL_MS) return false;
+      polledAtMs = this.nowMs();
       // A member that is starting or stepping down may not respond.
       const [successor] = await Promise.allSettled([subject.roles.successor()]);
       return successor.status === 'fulfilled' && typeof successor.value !== 'string';
@@ -209,7 +209,7 @@ class RunningTrial {
       }
       const hasMoved = hasWritten && this.regular.every((command) => moved.has(command));
       return (
-        load.hasEnded || (hasMoved && strandedAt(faulted.address, load.unanswered(), moved).length === 0)
+        load.hasEnded || (hasMoved && strandedAt(faulted.address, load.pendingCommands(), moved).length === 0)
       );
     });
     await delay(this.context.platform.timers, AFTER_FAILOVER_MS);
@@ -296,7 +296,7 @@ class RunningTrial {
 
 /** Measures the longest time for which this process is blocked, or gets no CPU. */
 class StallMeter {
-  private longestMs = 0;
+  private maxMs = 0;
   private timer: Timer | null = null;
 
   constructor(private readonly platform: Pick<Platform, 'clock' | 'timers'>) {}
@@ -306,13 +306,13 @@ class StallMeter {
     let lastMs = clock.monotonicMs();
     this.timer = timers.every(CHECK_INTERVAL_MS, () => {
       const nowMs = clock.monotonicMs();
-      this.longestMs = Math.max(this.longestMs, nowMs - lastMs - CHECK_INTERVAL_MS);
+      this.maxMs = Math.max(this.maxMs, nowMs - lastMs - CHECK_INTERVAL_MS);
       lastMs = nowMs;
     });
   }
 
   stop(): number {
     this.timer?.cancel();
-    return this.longestMs;
+    return this.maxMs;
   }
 }

@@ -112,7 +112,7 @@ export function unavailableMs(
       lastMs,
     ),
   );
-  return longestGapMs(times, faultMs);
+  return maxGapMs(times, faultMs);
 }
 
 /**
@@ -139,17 +139,17 @@ function programPauseMs(
   const timesOf = (command: string): number[] =>
     acknowledged.filter((write) => activitiesOf(write).includes(command)).map((write) => write.endMs);
   return maxOf(
-    [times, ...regularWrites(acknowledged, faultMs).map(timesOf)].map((each) => longestGapMs(each, faultMs)),
+    [times, ...regularWrites(acknowledged, faultMs).map(timesOf)].map((each) => maxGapMs(each, faultMs)),
   );
 }
 
 /** The longest gap between two consecutive times that ends after the fault. */
-function longestGapMs(times: readonly number[], faultMs: number): number {
-  let longestMs = 0;
+function maxGapMs(times: readonly number[], faultMs: number): number {
+  let maxMs = 0;
   for (let i = 1; i < times.length; i++) {
-    if (times[i]! >= faultMs) longestMs = Math.max(longestMs, times[i]! - times[i - 1]!);
+    if (times[i]! >= faultMs) maxMs = Math.max(maxMs, times[i]! - times[i - 1]!);
   }
-  return rounded(longestMs);
+  return rounded(maxMs);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Judges one trial by the limits, and gives the cause of each failure with the evidence for it. Pure. */
 import { pushAll } from '../../../../base/platform/arrays.js';
 import { counted } from '../../../../base/text/format.js';
-import { formatSeconds, uncheckedIn } from '../figures.js';
+import { formatSeconds, uncheckedIn } from '../column-statistics.js';
 import type { Loss, Stuck, TrialResult, Unchecked } from '../results.js';
 import type { Limits } from '../settings.js';
 import { sum } from '../statistics.js';
@@ -179,16 +179,16 @@ export function describeUnchecked(trial: TrialResult): string {
 }
 
 /** The pause that the program has even without a fault, because it writes rarely or waits in blocking commands. */
-export function ownPauseMs({ evidence: { intervalMs = 0 } }: TrialResult): number {
+export function baselinePauseMs({ evidence: { intervalMs = 0 } }: TrialResult): number {
   return intervalMs > RARE_WRITES_MS ? intervalMs : 0;
 }
 
 function slownessOf(trial: TrialResult, { maxPause = Infinity }: Limits): Finding[] {
   const { serversMs } = trial.evidence;
-  const ownMs = ownPauseMs(trial);
-  const pauseMs = (trial.windowMs ?? 0) - ownMs;
+  const baselineMs = baselinePauseMs(trial);
+  const pauseMs = (trial.windowMs ?? 0) - baselineMs;
   if (pauseMs <= maxPause) return [];
-  const beyond = ownMs === 0 ? '' : " beyond the program's own interval";
+  const beyond = baselineMs === 0 ? '' : " beyond the program's own interval";
   const pause = `No write was acknowledged for ${formatSeconds(pauseMs)}${beyond}; the limit is ${formatSeconds(maxPause)}.`;
   if (serversMs === null)
     return [{ cause: 'slow-servers', evidence: `${pause} No failover ended that pause.` }];

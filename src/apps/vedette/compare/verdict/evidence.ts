@@ -36,7 +36,7 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
       failoverMs === null || seen.failoverMs === null
         ? silentPartOf(seen, affected)
         : stuckOf(seen, affected, failoverMs),
-    ...(seen.program === undefined ? {} : habitsOf(seen, affected)),
+    ...(seen.program === undefined ? {} : writePatternOf(seen, affected)),
     lost: lossesOf(seen, promotedMs),
     unchecked: seen.unchecked,
     maybeRepeated: repeats.possible ?? 0,
@@ -46,7 +46,7 @@ export function evidenceOf(seen: Observation, promotedMs: number | null): Eviden
 }
 
 /** The program's usual write pattern, as seen in the trial. */
-function habitsOf(
+function writePatternOf(
   { faultMs }: Observation,
   operations: readonly Operation[],
 ): Pick<Evidence, 'intervalMs' | 'notRepeated'> {
@@ -161,11 +161,11 @@ function stuckOf(seen: Observation, operations: readonly Operation[], promotedMs
   if (typeof error === 'string') return { state: 'refused', detail: error };
   const waiting = overdue.find(({ server }) => server === faulted.address || server === PROXY);
   if (waiting !== undefined) return { state: 'waiting', detail: waiting.command };
-  const hasAsked =
+  const hasLookedUp =
     program?.lookUps.some(
       ({ server, atMs }) => server !== faulted.address && atMs >= promotedMs && atMs < repairMs,
     ) ?? true;
-  return { state: !hasAsked && program?.usesProxy === false ? 'never-asked' : 'silent' };
+  return { state: !hasLookedUp && program?.usesProxy === false ? 'never-asked' : 'silent' };
 }
 
 function lossesOf(
@@ -178,7 +178,7 @@ function lossesOf(
   // happened.
   const first = operations.find((each) => each.shard === faulted.shard && writtenTo(each) !== null);
   const isEmptied = fault === 'restart' && (promotedMs === null || lost.has(first?.number ?? -1));
-  const wayOf = (write: Operation): Loss => {
+  const lossKindOf = (write: Operation): Loss => {
     if (fault === 'power' && write.endMs < repairMs) return 'power';
     if (write.shard !== faulted.shard) return 'unreplicated';
     // Without a failover, a killed master has come back as the master.
@@ -190,7 +190,7 @@ function lossesOf(
   };
   for (const write of operations) {
     if (writtenTo(write) === null || !lost.has(write.number)) continue;
-    const way = wayOf(write);
+    const way = lossKindOf(write);
     counts[way] = (counts[way] ?? 0) + 1;
   }
   return counts;

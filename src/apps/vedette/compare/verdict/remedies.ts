@@ -36,13 +36,13 @@ const CLIENT_REMEDIES: readonly Remedy[] = ['timeout', 'discovery', 'retry-delay
 export function remediesOf(cause: Cause, column: ColumnResults, trial: TrialResult): string[] {
   const remedies = chooseRemedies(cause, column, trial);
   // The built-in clients cannot be changed.
-  const own = trial.program === undefined ? CLIENT_REMEDIES : [];
+  const clientRemedies = trial.program === undefined ? CLIENT_REMEDIES : [];
   // A client that knows one address has no use for the settings of a library's Sentinel or Cluster client.
   const isAboutClient =
     cause !== 'never-asked' && remedies.some((remedy) => CLIENT_REMEDIES.includes(remedy));
   return [
     ...(isAboutClient ? librarySettingsOf(column, trial) : []),
-    ...remedies.filter((remedy) => !own.includes(remedy)).map((remedy) => REMEDIES[remedy]),
+    ...remedies.filter((remedy) => !clientRemedies.includes(remedy)).map((remedy) => REMEDIES[remedy]),
   ];
 }
 

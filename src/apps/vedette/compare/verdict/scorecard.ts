@@ -1,10 +1,24 @@
 /** The scorecard: a verdict for each fault and topology, and the causes of all failures with their remedies. Pure. */
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { counted, listed } from '../../../../base/text/format.js';
-import { formatSeconds, nameOfColumn, spreadOf, totalOf, triedOf, uncheckedIn } from '../figures.js';
+import {
+  formatSeconds,
+  nameOfColumn,
+  spreadOf,
+  totalOf,
+  triedOf,
+  uncheckedIn,
+} from '../column-statistics.js';
 import type { ColumnResults, CompareResults, TrialResult } from '../results.js';
 import { needsFailover, type Fault, type Limits } from '../settings.js';
-import { CAUSES, describeUnchecked, findingsOf, ownPauseMs, type Cause, type Finding } from './causes.js';
+import {
+  CAUSES,
+  describeUnchecked,
+  findingsOf,
+  baselinePauseMs,
+  type Cause,
+  type Finding,
+} from './causes.js';
 import { remediesOf } from './remedies.js';
 
 /** Enough for an election and a client's timeout. A cluster may need twice its failure timeout to agree on a failure. */
@@ -12,7 +26,7 @@ const DEFAULT_PAUSE_MARGIN_MS = 5000;
 /** A process that is blocked for longer than this delays the failure detectors too. */
 const BUSY_STALL_MS = 250;
 /** The trials themselves keep about this many processes running. */
-const OWN_LOAD = 2;
+const TRIAL_LOAD_AVERAGE = 2;
 
 export interface Cell {
   readonly fault: Fault;
@@ -88,11 +102,11 @@ function cellOf(column: ColumnResults, limits: Limits, plannedTrials: number): C
   const findings = (Object.keys(CAUSES) as Cause[]).flatMap((cause) => {
     const hit = judged.filter((each) => each.findings.some((finding) => finding.cause === cause));
     if (hit.length === 0) return [];
-    const own = hit[0].findings.filter((finding) => finding.cause === cause);
+    const matching = hit[0].findings.filter((finding) => finding.cause === cause);
     const often =
       trials.length === 1 ? [] : [`This cause was seen in ${hit.length} of ${trials.length} trials.`];
-    const evidence = [...own.map((finding) => finding.evidence), ...often].join(' ');
-    return { ...own[0], evidence, remedies: remediesOf(cause, column, hit[0].trial) };
+    const evidence = [...matching.map((finding) => finding.evidence), ...often].join(' ');
+    return { ...matching[0], evidence, remedies: remediesOf(cause, column, hit[0].trial) };
   });
   const incomplete =
     trials.length < plannedTrials
@@ -116,14 +130,14 @@ function notesOf(column: ColumnResults, findings: readonly Finding[]): string[] 
   const isNeedless = ({ promotions }: TrialResult): boolean =>
     promotions > 0 && !needsFailover(fault) && fault !== 'restart' && fault !== 'power';
   const needless = trials.filter(isNeedless).length;
-  const ownMs = maxOf(trials.map(ownPauseMs), 0);
+  const baselineMs = maxOf(trials.map(baselinePauseMs), 0);
   const notRepeated =
     findings.length > 0 ? [] : [...new Set(trials.flatMap(({ evidence }) => evidence.notRepeated ?? []))];
   return [
-    ...(ownMs === 0
+    ...(baselineMs === 0
       ? []
       : [
-          `The program writes only about every ${Math.round(ownMs / 1000)} s. That part of a pause does not count for the limit.`,
+          `The program writes only about every ${Math.round(baselineMs / 1000)} s. That part of a pause does not count for the limit.`,
         ]),
     ...(notRepeated.length === 0
       ? []
@@ -150,8 +164,9 @@ function verdictOf(
   const judged = cells.filter(({ status }) => status === 'pass' || status === 'fail');
   if (judged.length === 0) return 'Nothing was measured.';
   const scores = topologies.map((topology) => {
-    const own = cells.filter((cell) => cell.topology === topology && cell.status !== 'skipped');
-    const count = (wanted: Cell['status']): number => own.filter(({ status }) => status === wanted).length;
+    const matching = cells.filter((cell) => cell.topology === topology && cell.status !== 'skipped');
+    const count = (wanted: Cell['status']): number =>
+      matching.filter(({ status }) => status === wanted).length;
     return { topology, passed: count('pass'), failed: count('fail'), unmeasured: count('unmeasured') };
   });
   const namesOf = (isWanted: (score: (typeof scores)[number]) => boolean): string[] =>
@@ -167,11 +182,11 @@ function verdictOf(
         : `${failed} of ${index === 0 ? counted(passed + failed, 'fault') : passed + failed} under ${topology}`,
     );
   const subject = settings.command === undefined ? 'The built-in workload' : 'Your service';
-  const isWhole = (name: string): boolean =>
+  const isComplete = (name: string): boolean =>
     cells.every(({ topology, status }) => topology !== name || status === 'pass');
   const all = settings.faults.length === 2 ? 'both faults' : `all ${settings.faults.length} faults`;
   const single = `the fault ${settings.faults[0]}`;
-  const faults = isSingle ? single : clean.every(isWhole) ? all : 'all faults that were not skipped';
+  const faults = isSingle ? single : clean.every(isComplete) ? all : 'all faults that were not skipped';
   const fails = `${clean.length > 0 ? 'It' : subject} fails ${isSingle ? `${single} under ` : ''}${listOf(failing)}.`;
   return [
     clean.length > 0 ? `${subject} survives ${faults} under ${listOf(clean)}.` : '',
@@ -188,16 +203,16 @@ function warningsOf(results: CompareResults): string[] {
     results.columns.flatMap(({ trials }) => trials.map((trial) => trial.stallMs)),
     0,
   );
-  const loadAverage = Math.max(load?.before ?? 0, (load?.highest ?? 0) - OWN_LOAD);
-  const signs = [
+  const loadAverage = Math.max(load?.before ?? 0, (load?.highest ?? 0) - TRIAL_LOAD_AVERAGE);
+  const symptoms = [
     ...(loadAverage > (cores ?? Infinity)
       ? [`its load reached ${load!.highest.toFixed(1)} on ${counted(cores!, 'core')}`]
       : []),
     ...(stallMs > BUSY_STALL_MS ? [`the measuring process stalled for ${formatSeconds(stallMs)}`] : []),
   ];
-  if (signs.length === 0) return [];
+  if (symptoms.length === 0) return [];
   return [
-    `The machine was too busy: ${signs.join(', and ')}. Pauses may be too long, and servers may have failed over without a fault. Repeat the run on an idle machine.`,
+    `The machine was too busy: ${symptoms.join(', and ')}. Pauses may be too long, and servers may have failed over without a fault. Repeat the run on an idle machine.`,
   ];
 }
 

@@ -7,13 +7,13 @@ import { dividesClients } from '../settings.js';
 import { CUT_OFF_SIDE, MAJORITY_SIDE } from '../trial/faults.js';
 import type { Load, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';
-import type { Operation, Unanswered } from '../trial/operations.js';
-import { networkOf } from '../trial/subject.js';
+import type { Operation, PendingCommand } from '../trial/operations.js';
+import { networkOf } from '../trial/trial-topology.js';
 import { ClusterClient } from './cluster-client.js';
-import { measureFullSpeed } from './full-speed.js';
+import { measurePeakThroughput } from './peak-throughput.js';
 import { ProxyClient } from './proxy-client.js';
 import { SentinelClient } from './sentinel-client.js';
-import { keyOf, runsOf, Workload, type Answer, type WorkloadClient } from './workload.js';
+import { keyOf, runsOf, Workload, type CommandResult, type WorkloadClient } from './workload.js';
 
 /** Discovery timings that are shorter than the defaults, as in a latency-sensitive service. */
 const DISCOVERY = { livenessPing: { intervalMs: 100, deadlineMs: 500 }, retryDelayMs: 20 };
@@ -60,7 +60,8 @@ export class BuiltInLoad implements Load {
       }
     }
     await Promise.all(opened);
-    if (column.durability !== null) this.writesPerSecond = await measureFullSpeed(platform, this.clients);
+    if (column.durability !== null)
+      this.writesPerSecond = await measurePeakThroughput(platform, this.clients);
     interruption.check();
     this.workload.start();
   }
@@ -70,7 +71,7 @@ export class BuiltInLoad implements Load {
   }
 
   /** The built-in clients time a command out quickly, except behind a proxy. */
-  unanswered(): readonly Unanswered[] {
+  pendingCommands(): readonly PendingCommand[] {
     return [];
   }
 
@@ -136,18 +137,20 @@ export class BuiltInLoad implements Load {
     const runs = new Map<number, number>();
     for (let first = 0; first < writes.length && runs.size === first; first += VERIFY_BATCH) {
       const reads = writes.slice(first, first + VERIFY_BATCH).map(async (number) => {
-        const answer = await this.read(keyOf(number));
-        if (answer.kind === 'reply') runs.set(number, runsOf(number, answer.value));
+        const result = await this.read(keyOf(number));
+        if (result.kind === 'reply') runs.set(number, runsOf(number, result.value));
       });
       await Promise.all(reads);
     }
     return runs;
   }
 
-  private async read(key: string): Promise<Answer> {
+  private async read(key: string): Promise<CommandResult> {
     for (let attempt = 1; ; attempt++) {
-      const answer = await new Promise<Answer>((resolve) => this.clients[0]!.command(['GET', key], resolve));
-      if (answer.kind === 'reply' || attempt === ATTEMPTS) return answer;
+      const result = await new Promise<CommandResult>((resolve) =>
+        this.clients[0]!.command(['GET', key], resolve),
+      );
+      if (result.kind === 'reply' || attempt === ATTEMPTS) return result;
       await delay(this.context.platform.timers, RETRY_MS);
     }
   }

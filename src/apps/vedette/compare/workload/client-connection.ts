@@ -3,7 +3,7 @@ import { formatAddress } from '../../../../client/address.js';
 import type { ClientConnection } from '../../../../client/connection.js';
 import { ClientError } from '../../../../client/errors.js';
 import { ReplyError, type Reply } from '../../../../client/reply.js';
-import type { Answer } from './workload.js';
+import type { CommandResult } from './workload.js';
 
 /** The built-in clients abandon a command after this time, as a typical service would. */
 export const COMMAND_TIMEOUT_MS = 500;
@@ -12,10 +12,10 @@ export const COMMAND_TIMEOUT_MS = 500;
  * @param callback also gets the reply itself; null when there was no reply
  * @param timeoutMs null for no limit
  */
-export function askOn(
+export function sendCommand(
   connection: ClientConnection,
   args: readonly string[],
-  callback: (answer: Answer, reply: Reply) => void,
+  callback: (result: CommandResult, reply: Reply) => void,
   timeoutMs: number | null = COMMAND_TIMEOUT_MS,
 ): void {
   connection.ask(

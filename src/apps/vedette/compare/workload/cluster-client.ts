@@ -8,8 +8,8 @@ import type { Credentials } from '../../../../client/credentials.js';
 import { ReplyError } from '../../../../client/reply.js';
 import { keySlot, SLOT_COUNT } from '../../../../base/resp/key-slot.js';
 import type { Platform, Timer } from '../../../../base/platform/platform.js';
-import { askOn, COMMAND_TIMEOUT_MS } from './client-connection.js';
-import type { Answer, WorkloadClient } from './workload.js';
+import { sendCommand, COMMAND_TIMEOUT_MS } from './client-connection.js';
+import type { CommandResult, WorkloadClient } from './workload.js';
 
 /** Interval between two requests for the slot table while errors occur. */
 const REFRESH_INTERVAL_MS = 25;
@@ -30,7 +30,7 @@ export class ClusterClient implements WorkloadClient {
   /** Resolves when the client has the slot table and connections to all masters. */
   async open(): Promise<void> {
     for (;;) {
-      await new Promise<void>((resolve) => this.askForTable(resolve));
+      await new Promise<void>((resolve) => this.requestSlotTable(resolve));
       const owners = new Set(this.owners);
       if (owners.has(undefined)) continue;
       await Promise.all([...owners].map((owner) => this.connectionTo(owner!).call('PING')));
@@ -38,20 +38,20 @@ export class ClusterClient implements WorkloadClient {
     }
   }
 
-  command(args: readonly [string, string, ...string[]], callback: (answer: Answer) => void): void {
+  command(args: readonly [string, string, ...string[]], callback: (result: CommandResult) => void): void {
     const slot = keySlot(args[1]);
     const owner = this.owners[slot] ?? formatAddress(this.nodes[0]!);
-    this.askNode(owner, args, (answer, reply) => {
+    this.sendToNode(owner, args, (result, reply) => {
       const moved = reply instanceof ReplyError ? movedTo(reply) : null;
       if (moved === null) {
-        if (answer.kind === 'error') this.refreshSoon();
-        callback(answer);
+        if (result.kind === 'error') this.refreshSoon();
+        callback(result);
         return;
       }
       // Other slots have probably moved as well, so the whole table is requested again.
       this.owners[slot] = moved;
       this.refreshSoon();
-      this.askNode(moved, args, callback);
+      this.sendToNode(moved, args, callback);
     });
   }
 
@@ -61,12 +61,12 @@ export class ClusterClient implements WorkloadClient {
     for (const connection of this.connections.values()) connection.close();
   }
 
-  private askNode(
+  private sendToNode(
     address: string,
     args: readonly string[],
-    callback: (answer: Answer, reply: unknown) => void,
+    callback: (result: CommandResult, reply: unknown) => void,
   ): void {
-    askOn(this.connectionTo(address), args, callback);
+    sendCommand(this.connectionTo(address), args, callback);
   }
 
   private connectionTo(address: string): ClientConnection {
@@ -85,24 +85,24 @@ export class ClusterClient implements WorkloadClient {
     if (this.isClosed) return;
     this.refresh ??= this.platform.timers.after(REFRESH_INTERVAL_MS, () => {
       this.refresh = null;
-      this.askForTable(() => undefined);
+      this.requestSlotTable(() => undefined);
     });
   }
 
   /** Queries the nodes in turn, because the node that was queried last may hang. */
-  private askForTable(done: () => void): void {
+  private requestSlotTable(done: () => void): void {
     const node = formatAddress(this.nodes[this.nextNode++ % this.nodes.length]!);
     this.connectionTo(node).ask(
       ['CLUSTER', 'SLOTS'],
       (error, reply) => {
-        if (error === null && Array.isArray(reply)) this.take(reply);
+        if (error === null && Array.isArray(reply)) this.applySlotTable(reply);
         done();
       },
       COMMAND_TIMEOUT_MS,
     );
   }
 
-  private take(ranges: readonly unknown[]): void {
+  private applySlotTable(ranges: readonly unknown[]): void {
     for (const range of ranges) {
       if (!Array.isArray(range)) continue;
       const [first, last, master] = range as [number, number, [string, number]];

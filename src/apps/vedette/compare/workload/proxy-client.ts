@@ -3,8 +3,8 @@ import type { HostAndPort } from '../../../../client/address.js';
 import { ClientConnection, type ClientPlatform } from '../../../../client/connection.js';
 import type { Credentials } from '../../../../client/credentials.js';
 import { PROXY } from '../trial/operations.js';
-import { askOn } from './client-connection.js';
-import type { Answer, WorkloadClient } from './workload.js';
+import { sendCommand } from './client-connection.js';
+import type { CommandResult, WorkloadClient } from './workload.js';
 
 export class ProxyClient implements WorkloadClient {
   private connection: ClientConnection | null = null;
@@ -15,11 +15,11 @@ export class ProxyClient implements WorkloadClient {
     private readonly credentials: Credentials,
   ) {}
 
-  command(args: readonly string[], callback: (answer: Answer) => void): void {
+  command(args: readonly string[], callback: (result: CommandResult) => void): void {
     this.connection ??= this.connect();
-    const named = (answer: Answer): Answer =>
-      answer.kind === 'reply' ? { ...answer, server: PROXY } : answer;
-    askOn(this.connection, args, (answer) => callback(named(answer)), null);
+    const named = (result: CommandResult): CommandResult =>
+      result.kind === 'reply' ? { ...result, server: PROXY } : result;
+    sendCommand(this.connection, args, (result) => callback(named(result)), null);
   }
 
   close(): void {

@@ -5,8 +5,8 @@
 import type { ClientConnection } from '../../../../client/connection.js';
 import type { MasterDiscovery } from '../../../../client/master-discovery.js';
 import type { Platform, Timer } from '../../../../base/platform/platform.js';
-import { askOn } from './client-connection.js';
-import type { Answer, WorkloadClient } from './workload.js';
+import { sendCommand } from './client-connection.js';
+import type { CommandResult, WorkloadClient } from './workload.js';
 
 const RETRY_DELAY_MS = 10;
 
@@ -25,9 +25,9 @@ export class SentinelClient implements WorkloadClient {
     this.use(await this.discovery.connect());
   }
 
-  command(args: readonly string[], callback: (answer: Answer) => void): void {
+  command(args: readonly string[], callback: (result: CommandResult) => void): void {
     if (this.connection === null) callback({ kind: 'error', error: 'NO_CONNECTION' });
-    else askOn(this.connection, args, callback);
+    else sendCommand(this.connection, args, callback);
   }
 
   close(): void {

@@ -7,13 +7,13 @@ import type { Platform, Timer } from '../../../../base/platform/platform.js';
 import type { Operation, Outcome } from '../trial/operations.js';
 
 /** The outcome of a command: the server and its reply, or the code of an error. */
-export type Answer =
+export type CommandResult =
   | { readonly kind: 'reply'; readonly server: string; readonly value: unknown }
   | { readonly kind: 'error'; readonly error: string };
 
 /** One client with its connections. It tries each command once. */
 export interface WorkloadClient {
-  command(args: readonly [string, string, ...string[]], callback: (answer: Answer) => void): void;
+  command(args: readonly [string, string, ...string[]], callback: (result: CommandResult) => void): void;
   close(): void;
 }
 
@@ -52,7 +52,7 @@ export class Workload {
   private issued = 0;
   private writes = 0;
   private reads = 0;
-  private unanswered = 0;
+  private pending = 0;
 
   constructor(
     private readonly platform: Pick<Platform, 'clock' | 'timers' | 'random'>,
@@ -63,7 +63,7 @@ export class Workload {
 
   /** Operations without an outcome yet. */
   get pendingCount(): number {
-    return this.unanswered;
+    return this.pending;
   }
 
   start(): void {
@@ -136,13 +136,13 @@ export class Workload {
     operation: Omit<Operation, 'shard' | 'endMs' | 'outcome'>,
     isStale: (value: unknown) => boolean,
   ): void {
-    this.unanswered++;
-    this.clients[operation.client]!.command(args, (answer) => {
-      this.unanswered--;
+    this.pending++;
+    this.clients[operation.client]!.command(args, (result) => {
+      this.pending--;
       const outcome: Outcome =
-        answer.kind === 'error'
-          ? { kind: 'failed', error: answer.error }
-          : { kind: 'acknowledged', server: answer.server, isStale: isStale(answer.value) };
+        result.kind === 'error'
+          ? { kind: 'failed', error: result.error }
+          : { kind: 'acknowledged', server: result.server, isStale: isStale(result.value) };
       this.operations.push({
         ...operation,
         shard: this.shardOf(args[1]),

@@ -36,12 +36,12 @@ export function set(...items: readonly Uint8Array[]): Buffer {
 }
 
 /** A structure with this context-specific tag number. */
-export function place(number: number, ...items: readonly Uint8Array[]): Buffer {
+export function contextTagged(number: number, ...items: readonly Uint8Array[]): Buffer {
   return element(CONTEXT | CONSTRUCTED | number, Buffer.concat(items));
 }
 
 /** Bytes with this context-specific tag number. */
-export function placedBytes(number: number, bytes: Uint8Array): Buffer {
+export function contextTaggedBytes(number: number, bytes: Uint8Array): Buffer {
   return element(CONTEXT | number, bytes);
 }
 

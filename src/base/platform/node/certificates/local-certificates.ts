@@ -10,8 +10,8 @@ import {
   integer,
   objectId,
   octets,
-  place,
-  placedBytes,
+  contextTagged,
+  contextTaggedBytes,
   sequence,
   set,
   time,
@@ -67,18 +67,18 @@ interface Party {
 }
 
 export function makeLocalCertificates(options: CertificateOptions): LocalCertificates {
-  const authority = newParty('Vedette local CA');
+  const issuerCa = newParty('Vedette local CA');
   const server = newParty('Vedette local server');
   const client = newParty('Vedette local client');
   const asServer = objectId(IDS.serverAuthentication);
   const asClient = objectId(IDS.clientAuthentication);
   return {
-    ca: certificateOf(authority, authority, options, [
+    ca: certificateOf(issuerCa, issuerCa, options, [
       extension(IDS.basicConstraints, sequence(yes(), integer([0])), true),
       extension(IDS.keyUsage, USED_FOR_CERTIFICATES, true),
     ]),
     server: {
-      certificate: certificateOf(server, authority, options, [
+      certificate: certificateOf(server, issuerCa, options, [
         extension(IDS.keyUsage, USED_FOR_CONNECTIONS, true),
         extension(IDS.extendedKeyUsage, sequence(asServer, asClient)),
         extension(IDS.alternativeNames, namesOf(options.serverNames ?? LOCAL_NAMES)),
@@ -86,7 +86,7 @@ export function makeLocalCertificates(options: CertificateOptions): LocalCertifi
       key: pemOfKey(server),
     },
     client: {
-      certificate: certificateOf(client, authority, options, [
+      certificate: certificateOf(client, issuerCa, options, [
         extension(IDS.keyUsage, USED_FOR_CONNECTIONS, true),
         extension(IDS.extendedKeyUsage, sequence(asClient)),
       ]),
@@ -109,19 +109,19 @@ function certificateOf(
   const algorithm = sequence(objectId(IDS.ecdsaWithSha256));
   const content = sequence(
     // Version 3.
-    place(0, integer([2])),
+    contextTagged(0, integer([2])),
     serialNumber(),
     algorithm,
     distinguishedName(issuer),
     sequence(time(validFromMs), time(validUntilMs)),
     distinguishedName(subject),
     subject.publicKey.export({ type: 'spki', format: 'der' }),
-    place(
+    contextTagged(
       3,
       sequence(
         Buffer.concat(extensions),
         extension(IDS.subjectKey, octets(keyIdOf(subject))),
-        extension(IDS.authorityKey, sequence(placedBytes(0, keyIdOf(issuer)))),
+        extension(IDS.authorityKey, sequence(contextTaggedBytes(0, keyIdOf(issuer)))),
       ),
     ),
   );
@@ -150,7 +150,7 @@ function namesOf(names: readonly string[]): Buffer {
     Buffer.concat(
       names.map((name) => {
         const address = addressBytes(name);
-        return address === null ? placedBytes(2, Buffer.from(name)) : placedBytes(7, address);
+        return address === null ? contextTaggedBytes(2, Buffer.from(name)) : contextTaggedBytes(7, address);
       }),
     ),
   );

@@ -12,7 +12,7 @@ const NONCE_BYTES = 16;
 /** The header ends with a line of these characters and its MAC. */
 const MAC_START = '\n--- ';
 const MAC_LINE_BYTES = MAC_START.length + 44;
-const MOST_HEADER_BYTES = 1024 * 1024;
+const MAX_HEADER_BYTES = 1024 * 1024;
 
 export async function encryptor(publicKeys: readonly string[]): Promise<Cipher> {
   const { Encrypter } = await import('./age-library.js');
@@ -61,7 +61,7 @@ export async function decryptor(privateKeys: readonly string[]): Promise<Cipher>
           head = Buffer.concat([head, bytes]);
           const macAt = head.indexOf(MAC_START);
           const end = macAt + MAC_LINE_BYTES;
-          if (macAt === -1 && head.length > MOST_HEADER_BYTES) break;
+          if (macAt === -1 && head.length > MAX_HEADER_BYTES) break;
           if (macAt === -1 || head.length < end + NONCE_BYTES) continue;
           const fileKey = await decrypter
             .decryptHeader(head.subarray(0, end))

@@ -8,26 +8,26 @@ import { clientsFor, type Sdk } from './s3-settings.js';
 
 export type S3Platform = Pick<Platform, 'clock' | 'timers' | 'random' | 'processes'>;
 
-const FIRST_PAUSE_MS = 200;
-const LONGEST_PAUSE_MS = 5000;
+const FIRST_BACKOFF_MS = 200;
+const MAX_BACKOFF_MS = 5000;
 /** The total backoff after which a request fails, by kind of error. A storage that throttles is reachable, so it gets more time. */
-const PATIENCE_MS = { throttled: 60_000, passing: 12_000, final: 0 } as const;
-const MOST_SILENCES = 4;
-const SILENCE_LIMIT_MS = 15_000;
+const RETRY_BUDGET_MS = { throttled: 60_000, passing: 12_000, final: 0 } as const;
+const MAX_TIMEOUTS = 4;
+const IDLE_TIMEOUT_MS = 15_000;
 /**
  * The assumed upload speed. An upload's progress is not visible, so its timeout grows with its size, at a speed that each timeout halves.
  */
 const FIRST_BYTES_PER_MS = 400;
-const LEAST_BYTES_PER_MS = 12;
+const MIN_BYTES_PER_MS = 12;
 const THROTTLED = /SlowDown|Throttl|TooManyRequests|RequestLimitExceeded/;
-const PASSING =
+const TRANSIENT =
   /^(RequestTimeout|ConditionalRequestConflict|OperationAborted|InternalError|BadDigest|IncompleteBody|ExpiredToken)/;
 const BAD_CREDENTIALS =
   /^(ExpiredToken|InvalidToken|TokenRefreshRequired|InvalidAccessKeyId|SignatureDoesNotMatch|Unauthorized|CredentialsProviderError)/;
 const RELOAD_PAUSE_MS = 3000;
 const FAILED_RENEWAL = /^Credential refresh failed: (.*?)\.+ The SDK will/s;
 /** A process that is shutting down retries a failing storage for only this long. */
-const ENDING_PATIENCE_MS = 3000;
+const SHUTDOWN_RETRY_BUDGET_MS = 3000;
 const FULL = /StorageFull|Quota|CapExceeded|cap exceeded|InsufficientStorage/i;
 
 export interface Call {
@@ -99,7 +99,7 @@ export class S3Requests {
   async send<Result>(key: string, request: (call: Call) => Promise<Result>, bodyBytes = 0): Promise<Result> {
     this.sendingBytes += bodyBytes;
     try {
-      return await this.repeat((this.chosen ??= await this.choose()), key, request);
+      return await this.withRetries((this.chosen ??= await this.choose()), key, request);
     } catch (error) {
       if (!(error instanceof S3Failure)) this.forgetClients();
       throw error;
@@ -121,11 +121,14 @@ export class S3Requests {
 
   private async load(): Promise<{ sdk: Sdk; clients: S3Client[] }> {
     const sdk = await import('./aws-sdk.js');
-    const note = (text: string): void => {
+    const recordWarning = (text: string): void => {
       const reason = FAILED_RENEWAL.exec(text)?.[1];
       this.warning = reason === undefined ? text : `The renewal of the keys has failed: ${reason}`;
     };
-    return { sdk, clients: await clientsFor(sdk, this.platform.processes.environment, this.bucket, note) };
+    return {
+      sdk,
+      clients: await clientsFor(sdk, this.platform.processes.environment, this.bucket, recordWarning),
+    };
   }
 
   /**
@@ -138,8 +141,8 @@ export class S3Requests {
     const failures: S3Failure[] = [];
     for (const way of clients.length > 1 ? clients.keys() : []) {
       try {
-        const ask = ({ client, options }: Call) => client.send(listing, options);
-        const { Name, KeyCount } = await this.repeat(way, this.prefix, ask, failures.length > 0);
+        const probe = ({ client, options }: Call) => client.send(listing, options);
+        const { Name, KeyCount } = await this.withRetries(way, this.prefix, probe, failures.length > 0);
         if (Name !== undefined || KeyCount !== undefined) return way;
       } catch (error) {
         if (!(error instanceof S3Failure)) throw error;
@@ -156,7 +159,7 @@ export class S3Requests {
   }
 
   /** @param isGuess the host name may not exist */
-  private async repeat<Result>(
+  private async withRetries<Result>(
     way: number,
     key: string,
     request: (call: Call) => Promise<Result>,
@@ -164,7 +167,7 @@ export class S3Requests {
   ): Promise<Result> {
     const { clock, timers, random } = this.platform;
     let [pausedMs, silences] = [0, 0];
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    for (let pauseMs = FIRST_BACKOFF_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_BACKOFF_MS)) {
       const { sdk, clients } = await (this.loading ??= this.load());
       if (this.lastFailure !== null) throw this.lastFailure;
       const client = clients.at(way) ?? clients[0];
@@ -173,7 +176,7 @@ export class S3Requests {
       let limitMs = 0;
       const startLimit = (bytes = this.sendingBytes): void => {
         limit?.cancel();
-        limitMs = (this.isEnding ? ENDING_PATIENCE_MS : SILENCE_LIMIT_MS) + bytes / this.bytesPerMs;
+        limitMs = (this.isEnding ? SHUTDOWN_RETRY_BUDGET_MS : IDLE_TIMEOUT_MS) + bytes / this.bytesPerMs;
         limit = timers.after(limitMs, () => abort.abort());
       };
       const onProgress = (): void => startLimit(0);
@@ -193,20 +196,20 @@ export class S3Requests {
       } catch (thrown) {
         const error = thrown as SdkError;
         const isSilent = abort.signal.aborted;
-        if (isSilent) this.bytesPerMs = Math.max(LEAST_BYTES_PER_MS, this.bytesPerMs / 2);
+        if (isSilent) this.bytesPerMs = Math.max(MIN_BYTES_PER_MS, this.bytesPerMs / 2);
         const status = isSilent ? 0 : (error.$metadata?.httpStatusCode ?? 0);
         const hasBadKeys = BAD_CREDENTIALS.test(error.name);
         if (hasBadKeys) this.forgetClients();
         // Credentials that have worked before may be renewed, so the error counts as transient.
         const kind = hasBadKeys && this.hasSucceeded ? 'passing' : kindOf(error, status);
-        const isOver = isSilent ? ++silences === MOST_SILENCES : pausedMs >= PATIENCE_MS[kind];
+        const isOver = isSilent ? ++silences === MAX_TIMEOUTS : pausedMs >= RETRY_BUDGET_MS[kind];
         const reason = isSilent
           ? `the storage did not answer in ${Math.round(limitMs / 1000)} s`
           : reasonOf(error, status);
         const hint = hasBadKeys && this.warning !== null ? `. ${this.warning}` : '';
         const failure = new S3Failure(status, error.name, `s3://${this.bucket}/${key}: ${reason}${hint}`);
         if (isOver || failure.kind === 'full' || (isGuess && status === 0)) throw failure;
-        if (clock.monotonicMs() + pauseMs > this.endedAtMs + ENDING_PATIENCE_MS)
+        if (clock.monotonicMs() + pauseMs > this.endedAtMs + SHUTDOWN_RETRY_BUDGET_MS)
           throw (this.lastFailure = failure);
       } finally {
         limit?.cancel();
@@ -226,14 +229,14 @@ export class S3Requests {
   }
 }
 
-function kindOf({ name, code = '', $metadata }: SdkError, status: number): keyof typeof PATIENCE_MS {
+function kindOf({ name, code = '', $metadata }: SdkError, status: number): keyof typeof RETRY_BUDGET_MS {
   if (status === 429 || status === 503 || THROTTLED.test(name)) return 'throttled';
   // An error with status 200 is a truncated response, or one that is not from S3.
   if (
     status === 200 ||
     (status >= 500 && status !== 501) ||
     status === 408 ||
-    PASSING.test(name) ||
+    TRANSIENT.test(name) ||
     $metadata?.clockSkewCorrected
   )
     return 'passing';
@@ -256,7 +259,7 @@ function reasonOf(error: SdkError, status: number): string {
 }
 
 /** A rejection handler that turns the expected responses into null. */
-export function unlessAnswer(...expected: readonly (string | number)[]): (error: unknown) => null {
+export function ignoringResponses(...expected: readonly (string | number)[]): (error: unknown) => null {
   return (error) => {
     if (error instanceof S3Failure && (expected.includes(error.code) || expected.includes(error.status)))
       return null;

@@ -1,12 +1,12 @@
 /** A prefix in a bucket of an S3 server as a storage. It keeps to what AWS, R2, B2, GCS and MinIO have in common. */
 import { createHash } from 'node:crypto';
 import { StorageError, type ByteRange, type Storage } from '../../storage.js';
-import { notFromS3, S3Failure, S3Requests, unlessAnswer, type S3Platform } from './s3-requests.js';
+import { notFromS3, S3Failure, S3Requests, ignoringResponses, type S3Platform } from './s3-requests.js';
 
 const MB = 1024 * 1024;
 /** An object is read in blocks, so a broken connection costs one block. */
 const BLOCK_BYTES = 8 * MB;
-const PARTS_AT_ONCE = 3;
+const MAX_CONCURRENT_PARTS = 3;
 /**
  * If a part takes longer than this, parts are uploaded one at a time. Concurrent parts would all finish together, and the source would wait
  * long for that.
@@ -37,7 +37,7 @@ export class S3Storage implements Storage {
   private readonly bucket: string;
   private readonly prefix: string;
   /** B2 and older servers have no conditional writes. */
-  private hasConditions = true;
+  private supportsConditionalWrites = true;
   private hasVersions = false;
   /** The headers that the bucket's policy may demand. The last accepted ones come first. */
   private encryptions: readonly Encryption[];
@@ -48,11 +48,11 @@ export class S3Storage implements Storage {
     text: string,
     ending?: AbortSignal,
   ) {
-    const [bucket, ...folders] = text.slice('s3://'.length).split('/');
-    if (!/^\w[\w.-]*$/.test(bucket) || folders.some((folder) => /^\.\.?$/.test(folder)))
+    const [bucket, ...directories] = text.slice('s3://'.length).split('/');
+    if (!/^\w[\w.-]*$/.test(bucket) || directories.some((directory) => /^\.\.?$/.test(directory)))
       throw new StorageError('failed', 'An S3 backup location is s3://BUCKET/PREFIX.');
     this.bucket = bucket;
-    this.prefix = folders.map((folder) => (folder === '' ? '' : `${folder}/`)).join('');
+    this.prefix = directories.map((directory) => (directory === '' ? '' : `${directory}/`)).join('');
     this.description = `s3://${bucket}/${this.prefix}`.slice(0, -1);
     this.requests = new S3Requests(platform, bucket, this.prefix, ending);
     const key = platform.processes.environment.VEDETTE_S3_KMS_KEY?.trim();
@@ -61,26 +61,26 @@ export class S3Storage implements Storage {
       : [{}, { ServerSideEncryption: 'AES256' }, { ServerSideEncryption: 'aws:kms' }];
   }
 
-  async list(folder: string, after = '', through?: string): Promise<string[]> {
+  async list(directory: string, after = '', through?: string): Promise<string[]> {
     const { prefix } = this;
     const names: string[] = [];
     let page: object = after === '' ? {} : { StartAfter: prefix + after };
     for (;;) {
-      const input = { Bucket: this.bucket, Prefix: prefix + folder, ...page };
-      const answer = await this.requests.send(input.Prefix, ({ sdk, client, options }) =>
+      const input = { Bucket: this.bucket, Prefix: prefix + directory, ...page };
+      const response = await this.requests.send(input.Prefix, ({ sdk, client, options }) =>
         client.send(new sdk.ListObjectsV2Command(input), options),
       );
-      if ((answer.Name ?? answer.KeyCount ?? answer.IsTruncated) === undefined)
+      if ((response.Name ?? response.KeyCount ?? response.IsTruncated) === undefined)
         throw new StorageError('failed', `${this.description}: the server does not answer like S3.`);
-      for (const { Key = '' } of answer.Contents ?? []) {
+      for (const { Key = '' } of response.Contents ?? []) {
         const name = Key.slice(prefix.length);
         if (through !== undefined && name > through) return names;
         if (name > after) names.push(name);
       }
-      if (answer.IsTruncated !== true) return names;
-      if (answer.NextContinuationToken === undefined)
+      if (response.IsTruncated !== true) return names;
+      if (response.NextContinuationToken === undefined)
         throw new StorageError('failed', `${this.description}: the server cuts its listing off.`);
-      page = { ContinuationToken: answer.NextContinuationToken };
+      page = { ContinuationToken: response.NextContinuationToken };
     }
   }
 
@@ -92,29 +92,29 @@ export class S3Storage implements Storage {
       const block = await this.readBlock(name, at, length).catch((error: unknown) => {
         if (error instanceof S3Failure && error.code === 'NoSuchKey')
           throw new StorageError('missing', `${this.description}/${name} is missing.`);
-        return unlessAnswer(416)(error);
+        return ignoringResponses(416)(error);
       });
       if (block === null) return;
-      yield block.isWhole ? block.bytes.subarray(at, end) : block.bytes;
-      if (block.isWhole || block.bytes.length < length) return;
+      yield block.isComplete ? block.bytes.subarray(at, end) : block.bytes;
+      if (block.isComplete || block.bytes.length < length) return;
       at += length;
     }
   }
 
-  async create(name: string, bytes: Buffer, isOwnName = false): Promise<boolean> {
-    if (this.hasConditions) {
+  async create(name: string, bytes: Buffer, isExclusiveName = false): Promise<boolean> {
+    if (this.supportsConditionalWrites) {
       try {
         await this.put(name, bytes, '*');
         return true;
       } catch (error) {
         if (error instanceof S3Failure && error.status === 412) return false;
         // Providers refuse a conditional write with various codes. A success without the condition shows that it was the reason.
-        unlessAnswer(400, 501)(error);
+        ignoringResponses(400, 501)(error);
       }
     }
-    if (!isOwnName && (await this.sizeOf(name)) !== null) return false;
+    if (!isExclusiveName && (await this.sizeOf(name)) !== null) return false;
     await this.put(name, bytes);
-    this.hasConditions = false;
+    this.supportsConditionalWrites = false;
     return true;
   }
 
@@ -122,7 +122,7 @@ export class S3Storage implements Storage {
     const { clock } = this.platform;
     const tags: Promise<string>[] = [];
     let uploadId: string | undefined;
-    let [sizeBytes, atOnce] = [0, 1];
+    let [sizeBytes, concurrency] = [0, 1];
     try {
       for await (const body of partsOf(bytes, expectedBytes)) {
         if (tags.length === 0 && body.length < partBytes(0, expectedBytes)) return await this.put(name, body);
@@ -132,11 +132,11 @@ export class S3Storage implements Storage {
         const tag = this.uploadPart(name, uploadId, tags.length + 1, body);
         // The failure is thrown when the part is awaited.
         tag.then(
-          () => (atOnce = clock.monotonicMs() - startMs < QUICK_PART_MS ? PARTS_AT_ONCE : 1),
+          () => (concurrency = clock.monotonicMs() - startMs < QUICK_PART_MS ? MAX_CONCURRENT_PARTS : 1),
           () => undefined,
         );
         tags.push(tag);
-        await Promise.all(tags.slice(-PARTS_AT_ONCE, tags.length - atOnce + 1));
+        await Promise.all(tags.slice(-MAX_CONCURRENT_PARTS, tags.length - concurrency + 1));
       }
       await this.completeUpload(name, uploadId, await Promise.all(tags), sizeBytes);
     } catch (error) {
@@ -149,25 +149,25 @@ export class S3Storage implements Storage {
 
   async remove(name: string): Promise<void> {
     const input = this.objectOf(name);
-    const answer = await this.requests
+    const response = await this.requests
       .send(input.Key, ({ sdk, client, options }) => client.send(new sdk.DeleteObjectCommand(input), options))
-      .catch(unlessAnswer('NoSuchKey'));
-    this.hasVersions ||= answer?.DeleteMarker === true;
+      .catch(ignoringResponses('NoSuchKey'));
+    this.hasVersions ||= response?.DeleteMarker === true;
   }
 
   keepsVersions(): boolean {
     return this.hasVersions;
   }
 
-  async removeAbandoned(folder: string, beforeMs: number): Promise<void> {
-    const input = { Bucket: this.bucket, Prefix: this.prefix + folder };
+  async removeAbandoned(directory: string, beforeMs: number): Promise<void> {
+    const input = { Bucket: this.bucket, Prefix: this.prefix + directory };
     // Without the right to list uploads, a lifecycle rule of the bucket has to remove them.
-    const answer = await this.requests
+    const response = await this.requests
       .send(input.Prefix, ({ sdk, client, options }) =>
         client.send(new sdk.ListMultipartUploadsCommand(input), options),
       )
-      .catch(unlessAnswer(403, 501));
-    for (const { Key = '', UploadId, Initiated } of answer?.Uploads ?? [])
+      .catch(ignoringResponses(403, 501));
+    for (const { Key = '', UploadId, Initiated } of response?.Uploads ?? [])
       if (Key.startsWith(input.Prefix) && Number(Initiated) < beforeMs) await this.abortUpload(Key, UploadId);
   }
 
@@ -175,7 +175,11 @@ export class S3Storage implements Storage {
     return { Bucket: this.bucket, Key: this.prefix + name };
   }
 
-  private readBlock(name: string, at: number, length: number): Promise<{ bytes: Buffer; isWhole: boolean }> {
+  private readBlock(
+    name: string,
+    at: number,
+    length: number,
+  ): Promise<{ bytes: Buffer; isComplete: boolean }> {
     const input = { ...this.objectOf(name), Range: `bytes=${at}-${at + length - 1}` };
     return this.requests.send(input.Key, async ({ sdk, client, options, onProgress }) => {
       const { Body, $metadata } = await client.send(new sdk.GetObjectCommand(input), options);
@@ -184,17 +188,17 @@ export class S3Storage implements Storage {
         chunks.push(chunk);
         onProgress();
       }
-      return { bytes: Buffer.concat(chunks), isWhole: $metadata.httpStatusCode === 200 };
+      return { bytes: Buffer.concat(chunks), isComplete: $metadata.httpStatusCode === 200 };
     });
   }
 
   /** Null if the object is absent. */
   private async sizeOf(name: string): Promise<number | null> {
     const input = this.objectOf(name);
-    const answer = await this.requests
+    const response = await this.requests
       .send(input.Key, ({ sdk, client, options }) => client.send(new sdk.HeadObjectCommand(input), options))
-      .catch(unlessAnswer(404));
-    return answer === null ? null : (answer.ContentLength ?? 0);
+      .catch(ignoringResponses(404));
+    return response === null ? null : (response.ContentLength ?? 0);
   }
 
   /**
@@ -203,8 +207,8 @@ export class S3Storage implements Storage {
    */
   private async isStored(name: string, sizeBytes: number): Promise<boolean> {
     try {
-      const { bytes, isWhole } = await this.readBlock(name, sizeBytes - 1, 2);
-      return bytes.length === (isWhole ? sizeBytes : 1);
+      const { bytes, isComplete } = await this.readBlock(name, sizeBytes - 1, 2);
+      return bytes.length === (isComplete ? sizeBytes : 1);
     } catch (error) {
       if (error instanceof S3Failure) return false;
       throw error;
@@ -223,7 +227,7 @@ export class S3Storage implements Storage {
         if (error instanceof S3Failure && error.code === 'AccessDenied') denial ??= error;
         else if (denial === undefined) throw error;
         // The provider does not know the header.
-        else unlessAnswer(400, 501)(error);
+        else ignoringResponses(400, 501)(error);
       }
     }
     throw denial;
@@ -296,7 +300,7 @@ export class S3Storage implements Storage {
       .send(key, ({ sdk, client, options }) =>
         client.send(new sdk.AbortMultipartUploadCommand(input), options),
       )
-      .catch(unlessAnswer('NoSuchUpload'));
+      .catch(ignoringResponses('NoSuchUpload'));
   }
 }
 

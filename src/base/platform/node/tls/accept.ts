@@ -8,13 +8,13 @@ import {
   descriptorOf,
   HAS_SYSTEM_DESCRIPTORS,
   NO_OWNER_YET,
-  takeHandle,
+  detachHandle,
   type StreamHandle,
 } from '../connection.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { TlsConnection } from './connection.js';
 import { certificateError } from './errors.js';
-import type { Handshake, HandshakeBrake } from './handshake-brake.js';
+import type { Handshake, HandshakeThrottle } from './handshake-throttle.js';
 import type { HandshakeQueue } from './handshake-queue.js';
 import { tlsLibrary } from './library.js';
 import { secureContextOf } from './secure-context.js';
@@ -23,7 +23,7 @@ import { secureContextOf } from './secure-context.js';
  * A long timeout, because a client that opens a thousand connections concurrently on a busy machine needs tens of seconds for its last
  * handshake.
  */
-const LONGEST_HANDSHAKE_MS = 60_000;
+const HANDSHAKE_TIMEOUT_MS = 60_000;
 const CLOSED = 'the client closed the connection during the TLS handshake';
 /** Larger than a client's first handshake message. */
 const FIRST_INPUT_BYTES = 4000;
@@ -44,7 +44,7 @@ export function acceptTlsConnection(
   const peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
   let input: Buffer | null = null;
   const begin = (leave: () => void): void => {
-    shakeHands(takeHandle(socket), input, settings, readBuffer, queue, (connection, error) => {
+    performHandshake(detachHandle(socket), input, settings, readBuffer, queue, (connection, error) => {
       leave();
       if (error === null) onConnection(connection);
       else onFailure(error, peer);
@@ -79,12 +79,12 @@ function readUnlessClosed(descriptor: number): Buffer | null {
 }
 
 /** @param input the bytes that have already been read from the handle */
-function shakeHands(
+function performHandshake(
   handle: StreamHandle,
   input: Buffer | null,
   settings: TlsServerSettings,
   readBuffer: ReadBuffer,
-  { brake, timers }: HandshakeQueue,
+  { throttle, timers }: HandshakeQueue,
   done: (connection: TlsConnection, error: TlsError | null) => void,
 ): void {
   let socket!: TLSSocket;
@@ -92,9 +92,9 @@ function shakeHands(
     socket = serverSocket(handle, settings, onread);
     return socket;
   });
-  const handshake = putUnderBrake(socket, brake);
+  const handshake = throttleHandshake(socket, throttle);
   const fail = (error: Error | null): void => {
-    brake.remove(handshake);
+    throttle.remove(handshake);
     timer.cancel();
     connection.handler = NO_OWNER_YET;
     connection.destroy();
@@ -102,15 +102,15 @@ function shakeHands(
     const text = error === null || isReset ? CLOSED : error.message;
     done(connection, error instanceof TlsError ? error : new TlsError('other', text));
   };
-  const timer = timers.after(LONGEST_HANDSHAKE_MS, () => {
+  const timer = timers.after(HANDSHAKE_TIMEOUT_MS, () => {
     fail(
-      new TlsError('timeout', `the TLS handshake took longer than ${LONGEST_HANDSHAKE_MS / 1000} seconds`),
+      new TlsError('timeout', `the TLS handshake took longer than ${HANDSHAKE_TIMEOUT_MS / 1000} seconds`),
     );
   });
   connection.handler = { ...NO_OWNER_YET, onEnd: () => fail(null), onClose: fail };
   socket.once('secure', () => {
-    brake.remove(handshake);
-    brake.noteStep();
+    throttle.remove(handshake);
+    throttle.recordStep();
     const problem = settings.clientCertificates === 'ignored' ? null : clientProblem(socket);
     if (problem !== null) {
       fail(problem);
@@ -140,19 +140,19 @@ interface TlsSocketInternals {
 }
 
 /** Stops reading on the handle itself, because a paused socket continues its handshake. */
-function putUnderBrake(socket: TLSSocket, brake: HandshakeBrake): Handshake {
+function throttleHandshake(socket: TLSSocket, throttle: HandshakeThrottle): Handshake {
   const internals = socket as unknown as TlsSocketInternals;
   const handle = internals._handle!;
   const onStart = handle.onhandshakestart.bind(handle);
   handle.onhandshakestart = (nowMs) => {
-    brake.noteStep();
+    throttle.recordStep();
     onStart(nowMs);
   };
   const handshake = {
     stopReading: () => internals._handle?.readStop(),
     startReading: () => internals._handle?.readStart(),
   };
-  brake.add(handshake);
+  throttle.add(handshake);
   return handshake;
 }
 

@@ -62,7 +62,7 @@ function detailsOf(certificate: X509Certificate): CertificateDetails {
 }
 
 function checkIdentity({ certificate, privateKey, keyPassword }: TlsIdentity): void {
-  const own = readCertificates('certificate', certificate)[0]!;
+  const leaf = readCertificates('certificate', certificate)[0]!;
   let key;
   try {
     // Without a password OpenSSL would ask for one on the terminal.
@@ -70,7 +70,7 @@ function checkIdentity({ certificate, privateKey, keyPassword }: TlsIdentity): v
   } catch (error) {
     throw new TlsError('settings', keyProblem(error as Error, privateKey, keyPassword), 'private key');
   }
-  if (!own.checkPrivateKey(key)) {
+  if (!leaf.checkPrivateKey(key)) {
     throw new TlsError('settings', 'the private key does not belong to the certificate', 'private key');
   }
 }

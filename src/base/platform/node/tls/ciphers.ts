@@ -50,11 +50,11 @@ function checkedCiphers(list: string): string[] {
   });
   if (unknown !== undefined)
     throw new TlsError('settings', `OpenSSL knows no cipher '${unknown}'`, 'ciphers');
-  const words = withoutSuites(list);
+  const terms = withoutSuites(list);
   const problem =
-    words.length === 0 ? 'the list has no cipher for TLS 1.2 or older' : problemOf(words.join(':'));
+    terms.length === 0 ? 'the list has no cipher for TLS 1.2 or older' : problemOf(terms.join(':'));
   if (problem !== null) throw new TlsError('settings', problem, 'ciphers');
-  return words;
+  return terms;
 }
 
 /** `HIGH`, or `ECDHE+AESGCM` with two aliases. */

@@ -26,7 +26,7 @@ interface TcpHandle {
 }
 
 /** Up to at least this size, Node passes OpenSSL's output to the system in a single call. */
-const MOST_BYTES_AT_ONCE = 64 * 1024;
+const MAX_SINGLE_WRITE_BYTES = 64 * 1024;
 
 export class TlsConnection extends NodeConnection {
   /** Whether the handshake has succeeded. */
@@ -76,7 +76,7 @@ export class TlsConnection extends NodeConnection {
     const isFirst = this.socket.writableLength === 0;
     this.socket.write(bytes);
     // OpenSSL has copied and encrypted the bytes during this call.
-    const mayBeAccepted = isFirst && this.isEstablished && bytes.length <= MOST_BYTES_AT_ONCE;
+    const mayBeAccepted = isFirst && this.isEstablished && bytes.length <= MAX_SINGLE_WRITE_BYTES;
     if (mayBeAccepted && this.handle?._parent.writeQueueSize === 0) {
       this.acceptedBytes = this.socket.writableLength;
     } else {

@@ -11,17 +11,17 @@
  */
 import type { Timers } from '../../platform.js';
 import type { AcceptBurst } from '../accept-burst.js';
-import { HandshakeBrake } from './handshake-brake.js';
+import { HandshakeThrottle } from './handshake-throttle.js';
 
 /** More concurrent handshakes would only make a turn of the event loop longer, because each needs this process's CPU time. */
-const MOST_AT_ONCE = 2;
+const MAX_CONCURRENT_HANDSHAKES = 2;
 /**
  * After this time the next client begins, although the handshake continues. The expensive part follows the client's first message, which
  * arrives with the connection. The rest depends on the distance of the client.
  */
-const LONGEST_HOLD_MS = 5;
+const MAX_HOLD_MS = 5;
 /** This many connections whose clients have given up are dropped in the time of one handshake. */
-const MOST_DROPPED = 32;
+const MAX_DROPS_PER_HANDSHAKE = 32;
 
 /** Begins a handshake. The function that it gets is called when the handshake is over. */
 type Begin = (leave: () => void) => void;
@@ -39,8 +39,8 @@ interface Waiting {
 
 export class HandshakeQueue {
   /** Throttles the handshakes that have begun. */
-  readonly brake = new HandshakeBrake();
-  private underWay = 0;
+  readonly throttle = new HandshakeThrottle();
+  private inProgress = 0;
   /** The waiting handshakes by host. The host whose turn it is comes first. */
   private readonly waiting = new Map<string, Waiting>();
 
@@ -70,7 +70,7 @@ export class HandshakeQueue {
   }
 
   private get hasRoom(): boolean {
-    return this.underWay < MOST_AT_ONCE && this.burst?.isHolding !== true;
+    return this.inProgress < MAX_CONCURRENT_HANDSHAKES && this.burst?.isHolding !== true;
   }
 
   private startWaiting(): void {
@@ -78,16 +78,16 @@ export class HandshakeQueue {
   }
 
   private start(begin: Begin): void {
-    this.underWay++;
+    this.inProgress++;
     let isOver = false;
     const leave = (): void => {
       if (isOver) return;
       isOver = true;
       timer.cancel();
-      this.underWay--;
+      this.inProgress--;
       this.startWaiting();
     };
-    const timer = this.timers.after(LONGEST_HOLD_MS, leave);
+    const timer = this.timers.after(MAX_HOLD_MS, leave);
     begin(leave);
   }
 
@@ -96,7 +96,8 @@ export class HandshakeQueue {
       const { entries, isNewestNext } = sameHost;
       const take = (): Entry | undefined => (isNewestNext ? entries.pop() : entries.shift());
       let next = take();
-      for (let count = 0; count < MOST_DROPPED && next?.dropIfClosed() === true; count++) next = take();
+      for (let count = 0; count < MAX_DROPS_PER_HANDSHAKE && next?.dropIfClosed() === true; count++)
+        next = take();
       sameHost.isNewestNext = !isNewestNext;
       this.waiting.delete(host);
       if (entries.length > 0) this.waiting.set(host, sameHost);

@@ -4,7 +4,7 @@ import type { ConnectionOptions, DetailedPeerCertificate, PeerCertificate, TLSSo
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../../platform.js';
 import { TlsError, type TlsClientSettings } from '../../tls.js';
 import type { ReadBuffer } from '../read-buffer.js';
-import { readToTheEnd } from '../read-to-the-end-socket.js';
+import { readToTheEnd } from '../read-before-close.js';
 import type { SocketLookUp } from '../socket-look-up.js';
 import { TlsConnection } from './connection.js';
 import { certificateError, subjectOf } from './errors.js';

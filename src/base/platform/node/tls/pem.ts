@@ -42,17 +42,17 @@ export function readCertificates(part: TlsSettingsPart, pem: Buffer): X509Certif
 
 function blocksOf(part: TlsSettingsPart, pem: Buffer): Block[] {
   const lines = pem.latin1Slice().replace(BYTE_ORDER_MARK, '').split('\n');
-  const damage = (text: string): TlsError => new TlsError('settings', text, part);
+  const corruption = (text: string): TlsError => new TlsError('settings', text, part);
   const blocks: Block[] = [];
   let open: Block | null = null;
-  for (const [index, whole] of lines.entries()) {
-    const line = whole.trimEnd();
+  for (const [index, rawLine] of lines.entries()) {
+    const line = rawLine.trimEnd();
     if (open === null) {
       const label = BEGIN.exec(line)?.[1];
       const isCutOff = index === lines.length - 1 && line !== '' && '-----BEGIN'.startsWith(line);
       if (label !== undefined) open = { label, firstLine: index + 1, lines: [line] };
       else if (isCutOff || BROKEN_BOUNDARY.test(line))
-        throw damage(`line ${index + 1} belongs to a corrupt certificate`);
+        throw corruption(`line ${index + 1} belongs to a corrupt certificate`);
       continue;
     }
     open.lines.push(line);
@@ -60,11 +60,11 @@ function blocksOf(part: TlsSettingsPart, pem: Buffer): Block[] {
       blocks.push(open);
       open = null;
     } else if (!BASE64.test(line) && !/^(?:Proc-Type|DEK-Info):/.test(line)) {
-      throw damage(
+      throw corruption(
         `line ${index + 1} does not fit into the ${open.label} that begins at line ${open.firstLine}`,
       );
     }
   }
-  if (open !== null) throw damage(`the ${open.label} that begins at line ${open.firstLine} has no end`);
+  if (open !== null) throw corruption(`the ${open.label} that begins at line ${open.firstLine} has no end`);
   return blocks;
 }

@@ -74,7 +74,7 @@ export class FileSystem {
   }
 
   /** Records a reboot of the machine, which starts with a new page cache. */
-  noteBoot(): void {
+  recordBoot(): void {
     this.boots++;
     for (const { files } of this.directories.values())
       for (const { content } of files.values()) content.dropCache();
@@ -110,7 +110,7 @@ export class FileSystem {
       return { path, id, files };
     });
     return () => {
-      this.noteBoot();
+      this.recordBoot();
       this.directories.clear();
       for (const { path, id, files } of saved) {
         const restored = new Map<string, VirtualFile>();

@@ -3,8 +3,8 @@
 /** The absolute, normalised form of a path, relative to a directory. On Windows `node:path` joins names with backslashes. */
 export function resolvePath(directory: string, path: string): string {
   const parts: string[] = [];
-  const whole = /^[/\\]/.test(path) ? path : `${directory}/${path}`;
-  for (const part of whole.split(/[/\\]/)) {
+  const fullPath = /^[/\\]/.test(path) ? path : `${directory}/${path}`;
+  for (const part of fullPath.split(/[/\\]/)) {
     if (part === '..') parts.pop();
     else if (part !== '' && part !== '.') parts.push(part);
   }

@@ -13,7 +13,7 @@ import type {
   Randomness,
 } from '../../platform.js';
 import { isRenameRefusal, isText, stepsInPlace } from '../../in-place-replacement.js';
-import { bytesFor, bytesInPlace } from '../../new-content.js';
+import { bytesFor, bytesInPlace } from '../../replacement-content.js';
 import { replacementPrefix, temporaryPath, UNIQUE_DIGITS } from '../../temporary-paths.js';
 import type { DiskOperation } from './disk-faults.js';
 import { VirtualFileHandle } from './file-handle.js';
@@ -157,11 +157,11 @@ export class ProcessDisk implements Disk {
   }
 
   writeFileSync(path: string, bytes: Buffer): void {
-    this.block('write', () => this.writeWhole(path, 'write', bytes));
+    this.block('write', () => this.writeEntireFile(path, 'write', bytes));
   }
 
   appendFileSync(path: string, bytes: Buffer): void {
-    this.block('write', () => this.writeWhole(path, 'append', bytes));
+    this.block('write', () => this.writeEntireFile(path, 'append', bytes));
   }
 
   unlinkSync(path: string): void {
@@ -286,7 +286,7 @@ export class ProcessDisk implements Disk {
     return this.system.read(where, this.system.open(where, 'read'), 0, Infinity);
   }
 
-  private writeWhole(path: string, mode: 'write' | 'append', bytes: Buffer): void {
+  private writeEntireFile(path: string, mode: 'write' | 'append', bytes: Buffer): void {
     const where = this.absolutePath(path);
     const file = this.system.open(where, mode);
     const endWriting = this.system.writers.begin(file, where, this.owner);

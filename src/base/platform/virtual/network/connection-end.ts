@@ -89,7 +89,7 @@ export class ConnectionEnd implements Connection {
     this.known = handler !== null;
     this.state = isInitiator ? State.Connecting : State.Open;
     this.party = { host: owner.host, processName: owner.name };
-    this.descriptor = owner.takeDescriptor();
+    this.descriptor = owner.allocateDescriptor();
     owner.connections.add(this);
     owner.world.network.addConnection(this);
   }
@@ -254,7 +254,7 @@ export class ConnectionEnd implements Connection {
     switch (segment.kind) {
       case 'established':
         this.state = State.Open;
-        this.owner.post(() => this.tellConnected());
+        this.owner.post(() => this.notifyConnected());
         break;
       case 'data':
         this.arrived.push(segment.bytes);
@@ -275,7 +275,7 @@ export class ConnectionEnd implements Connection {
     }
   }
 
-  private tellConnected(): void {
+  private notifyConnected(): void {
     if (this.state !== State.Open) return;
     if (!this.finished) this.handler.onConnect();
     this.flush();
@@ -313,12 +313,12 @@ export class ConnectionEnd implements Connection {
   }
 
   private readChunk(): void {
-    const whole = this.arrived.length === 1 ? this.arrived[0]! : Buffer.concat(this.arrived);
-    const sizeBytes = this.owner.world.network.drawChunkBytes(whole.length);
-    const isAll = sizeBytes === whole.length;
-    const chunk = isAll ? whole : whole.subarray(0, sizeBytes);
+    const arrivedData = this.arrived.length === 1 ? this.arrived[0]! : Buffer.concat(this.arrived);
+    const sizeBytes = this.owner.world.network.drawChunkBytes(arrivedData.length);
+    const isAll = sizeBytes === arrivedData.length;
+    const chunk = isAll ? arrivedData : arrivedData.subarray(0, sizeBytes);
     if (isAll) this.arrived.length = 0;
-    else this.arrived = [whole.subarray(sizeBytes)];
+    else this.arrived = [arrivedData.subarray(sizeBytes)];
     this.arrivedBytes -= sizeBytes;
     this.peer?.wasRead(sizeBytes);
     if (!this.finished) this.handler.onData(chunk);
@@ -352,12 +352,12 @@ export class ConnectionEnd implements Connection {
     while (this.unsent.length > 0 && this.unreadByPeerBytes < limitBytes) {
       const bytes = this.unsent.shift()!;
       const roomBytes = limitBytes - this.unreadByPeerBytes;
-      const taken = bytes.length <= roomBytes ? bytes : bytes.subarray(0, roomBytes);
-      if (taken !== bytes) this.unsent.unshift(bytes.subarray(roomBytes));
-      this.unsentBytes -= taken.length;
-      this.unreadByPeerBytes += taken.length;
+      const accepted = bytes.length <= roomBytes ? bytes : bytes.subarray(0, roomBytes);
+      if (accepted !== bytes) this.unsent.unshift(bytes.subarray(roomBytes));
+      this.unsentBytes -= accepted.length;
+      this.unreadByPeerBytes += accepted.length;
       // The kernel has its own copy, because the writer may reuse its buffer from now on.
-      this.outgoing.send({ kind: 'data', bytes: Buffer.from(taken) }, this.busyMs);
+      this.outgoing.send({ kind: 'data', bytes: Buffer.from(accepted) }, this.busyMs);
     }
   }
 

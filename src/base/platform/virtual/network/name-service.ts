@@ -1,5 +1,5 @@
 /** The name servers of the virtual network, with their faults. */
-import type { AddressesCallback } from '../../host-names.js';
+import type { AddressesCallback } from '../../dns-cache.js';
 import { systemError } from '../system-error.js';
 import type { VirtualProcess } from '../virtual-process.js';
 
@@ -34,9 +34,9 @@ export class NameService {
     return () => this.faults.delete(fault);
   }
 
-  lookUp(asker: VirtualProcess, name: string, callback: AddressesCallback): void {
+  lookUp(requester: VirtualProcess, name: string, callback: AddressesCallback): void {
     const fault = [...this.faults].find(({ names }) => names === null || names.includes(name));
-    asker.post(() => {
+    requester.post(() => {
       const address = this.addressOf(name);
       if (fault?.fails === true) callback(systemError('EAI_AGAIN', 'getaddrinfo', name), []);
       else if (address === null) callback(systemError('ENOTFOUND', 'getaddrinfo', name), []);

@@ -22,7 +22,7 @@ const DEFAULT_LATENCY_MS = 0.5;
 const DEFAULT_LOOPBACK_LATENCY_MS = 0.05;
 const DEFAULT_SOCKET_BUFFER_BYTES = 256 * 1024;
 /** The maximum that a Node socket reads in one call. */
-const LARGEST_CHUNK_BYTES = 64 * 1024;
+const MAX_CHUNK_BYTES = 64 * 1024;
 /** Linux's limits with its default settings (tcp_syn_retries 6, tcp_retries2 15). */
 const CONNECT_TIMEOUT_MS = 127_000;
 const RETRANSMISSION_LIMIT_MS = 924_600;
@@ -198,8 +198,8 @@ export class VirtualNetwork {
 
   /** Draws the size of the next read. */
   drawChunkBytes(arrivedBytes: number): number {
-    const largest = Math.min(arrivedBytes, LARGEST_CHUNK_BYTES);
-    return this.splitChunks ? 1 + this.random.integer(largest) : largest;
+    const maxBytes = Math.min(arrivedBytes, MAX_CHUNK_BYTES);
+    return this.splitChunks ? 1 + this.random.integer(maxBytes) : maxBytes;
   }
 
   private separate(left: Names, right: Names | null, oneWay: boolean): () => void {

@@ -1,5 +1,5 @@
 /** The Network of a virtual process. */
-import { HostNames, movedError } from '../../host-names.js';
+import { DnsCache, movedError } from '../../dns-cache.js';
 import { isNumericAddress } from '../../numeric-address.js';
 import type {
   Address,
@@ -23,14 +23,14 @@ import type { VirtualNetwork } from './network.js';
 type ReadyCallback = (error: NodeJS.ErrnoException | null, listener: Listener | null) => void;
 
 const DEFAULT_BACKLOG = 511;
-const LARGEST_PORT = 65_535;
+const MAX_PORT = 65_535;
 const NO_END: EndAddress = { address: '', port: 0 };
 
 export class ProcessNetwork implements Network {
-  private readonly names: HostNames;
+  private readonly names: DnsCache;
 
   constructor(private readonly owner: VirtualProcess) {
-    this.names = new HostNames(
+    this.names = new DnsCache(
       (name, callback) => this.world.names.lookUp(owner, name, callback),
       owner.timers,
       owner.clock,
@@ -110,7 +110,7 @@ export class ProcessNetwork implements Network {
     let bound = this.numeric(address);
     if ('port' in bound) {
       if (!isPort(bound.port)) return systemError('ERR_SOCKET_BAD_PORT', 'listen', String(bound.port));
-      if (!this.isOwnAddress(bound.host)) return systemError('EADDRNOTAVAIL', 'listen', bound.host);
+      if (!this.isLocalAddress(bound.host)) return systemError('EADDRNOTAVAIL', 'listen', bound.host);
       if (bound.port === 0) bound = { host: bound.host, port: host.ephemeralPort() };
     }
     if (this.world.isTaken(host, bound)) return systemError('EADDRINUSE', 'listen', JSON.stringify(bound));
@@ -129,7 +129,7 @@ export class ProcessNetwork implements Network {
     }
     if (!isPort(target.port)) return systemError('ERR_SOCKET_BAD_PORT', 'connect', String(target.port));
     const source = options.sourceAddress;
-    if (source !== undefined && !this.isOwnAddress(source))
+    if (source !== undefined && !this.isLocalAddress(source))
       return systemError('EADDRNOTAVAIL', 'bind', source);
     return null;
   }
@@ -159,12 +159,12 @@ export class ProcessNetwork implements Network {
     return { host: this.world.names.addressOf(address.host) ?? address.host, port: address.port };
   }
 
-  private isOwnAddress(address: string): boolean {
+  private isLocalAddress(address: string): boolean {
     const { host } = this.owner;
     return address === '0.0.0.0' || address === '::' || this.world.hostAt(address, host) === host;
   }
 }
 
 function isPort(port: number): boolean {
-  return Number.isInteger(port) && port >= 0 && port <= LARGEST_PORT;
+  return Number.isInteger(port) && port >= 0 && port <= MAX_PORT;
 }

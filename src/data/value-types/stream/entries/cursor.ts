@@ -3,7 +3,7 @@
  * until the entries change.
  */
 import type { Value } from '../../../keyspace/value.js';
-import { NO_BYTES } from '../../../../base/resp/byte-ranges.js';
+import { NO_BYTES } from '../../../../base/resp/buffer-operations.js';
 import { elementEnd, elementStart } from '../../packed-elements.js';
 import type { LargeStream } from '../large-stream.js';
 import { ID_BYTES, StreamId } from '../stream-id.js';
@@ -86,23 +86,24 @@ export class EntryCursor {
   }
 
   next(): boolean {
-    return this.end < this.entriesEnd ? this.show(this.end) : this.nextNode();
+    return this.end < this.entriesEnd ? this.select(this.end) : this.nextNode();
   }
 
   /** Goes to the first entry of the next node. */
   nextNode(): boolean {
     const { chunkIndex } = this;
     const node = this.entriesEnd + NODE_TRAILER_BYTES;
-    if (node < this.chunkAt(chunkIndex).end) return this.showNode(chunkIndex, node).show(this.entriesStart);
+    if (node < this.chunkAt(chunkIndex).end)
+      return this.selectNode(chunkIndex, node).select(this.entriesStart);
     return chunkIndex < this.lastChunkIndex && this.firstOf(chunkIndex + 1);
   }
 
   previous(): boolean {
-    if (this.start > this.entriesStart) return this.showBefore(this.start);
+    if (this.start > this.entriesStart) return this.selectBefore(this.start);
     const { chunkIndex, node } = this;
     if (node === this.chunkAt(chunkIndex).start + Head.Bytes)
       return chunkIndex > 0 && this.lastOf(chunkIndex - 1);
-    return this.showNode(chunkIndex, nodeBefore(this.bytes, node)).showBefore(this.entriesEnd);
+    return this.selectNode(chunkIndex, nodeBefore(this.bytes, node)).selectBefore(this.entriesEnd);
   }
 
   /** Goes to the first entry that is not below an id. It searches from the end, because readers mostly want new entries. */
@@ -113,10 +114,10 @@ export class EntryCursor {
     let node = nodeBefore(bytes, end);
     while (node > start + Head.Bytes && probed.read(bytes, node + Node.BaseId).compare(id) > 0)
       node = nodeBefore(bytes, node);
-    this.showNode(chunkIndex, node).show(this.entriesStart);
+    this.selectNode(chunkIndex, node).select(this.entriesStart);
     if (this.id.compare(id) >= 0) return true;
     for (let at = this.entriesEnd; ; at = this.start) {
-      this.showBefore(at);
+      this.selectBefore(at);
       const order = this.id.compare(id);
       if (order <= 0) return order === 0 || this.next();
     }
@@ -140,13 +141,13 @@ export class EntryCursor {
   }
 
   /** The number of entries from the current one to an id, but at most `maxCount`. The position does not change. */
-  countTo(bound: StreamId, most: number, isBackwards = false): number {
+  countTo(bound: StreamId, maxCount: number, isBackwards = false): number {
     const { chunkIndex, node, start } = this;
     let count = 0;
     while (isBackwards ? this.id.compare(bound) >= 0 : this.id.compare(bound) <= 0) {
-      if (++count === most || !(isBackwards ? this.previous() : this.next())) break;
+      if (++count === maxCount || !(isBackwards ? this.previous() : this.next())) break;
     }
-    if (count > 1 || most !== 1) this.showNode(chunkIndex, node).show(start);
+    if (count > 1 || maxCount !== 1) this.selectNode(chunkIndex, node).select(start);
     return count;
   }
 
@@ -156,7 +157,7 @@ export class EntryCursor {
   }
 
   returnTo(marks: readonly number[], at: number): void {
-    this.showNode(marks[at], marks[at + 1]).show(marks[at + 2]);
+    this.selectNode(marks[at], marks[at + 1]).select(marks[at + 2]);
   }
 
   /** Chooses the next of the {@link fieldCount} fields. */
@@ -183,15 +184,15 @@ export class EntryCursor {
   }
 
   private firstOf(chunkIndex: number): true {
-    return this.showNode(chunkIndex, this.chunkAt(chunkIndex).start + Head.Bytes).show(this.entriesStart);
+    return this.selectNode(chunkIndex, this.chunkAt(chunkIndex).start + Head.Bytes).select(this.entriesStart);
   }
 
   private lastOf(chunkIndex: number): true {
     const { bytes, end } = this.chunkAt(chunkIndex);
-    return this.showNode(chunkIndex, nodeBefore(bytes, end)).showBefore(this.entriesEnd);
+    return this.selectNode(chunkIndex, nodeBefore(bytes, end)).selectBefore(this.entriesEnd);
   }
 
-  private showNode(chunkIndex: number, node: number): this {
+  private selectNode(chunkIndex: number, node: number): this {
     const { bytes } = this.chunkAt(chunkIndex);
     this.bytes = bytes;
     this.chunkIndex = chunkIndex;
@@ -203,13 +204,13 @@ export class EntryCursor {
     return this;
   }
 
-  private showBefore(end: number): true {
+  private selectBefore(end: number): true {
     const { bytes } = this;
     const length = bytes[end - 1];
-    return this.show(end - (length === LONG_ENTRY ? wordIn(bytes, end - 5) + 10 : length + 2));
+    return this.select(end - (length === LONG_ENTRY ? wordIn(bytes, end - 5) + 10 : length + 2));
   }
 
-  private show(start: number): true {
+  private select(start: number): true {
     const { bytes, baseId } = this;
     this.start = start;
     this.valueEnd = elementStart(bytes, start);

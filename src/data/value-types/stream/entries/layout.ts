@@ -12,7 +12,7 @@
  * An entry with other fields than its node has their number after the id, and each field before its value.
  */
 import { packedIntegerSize, packedSizeOfBytes } from '../../../rdb/listpack-size.js';
-import { viewOf } from '../../../../base/resp/byte-ranges.js';
+import { viewOf } from '../../../../base/resp/buffer-operations.js';
 import type { Request } from '../../../../base/resp/request.js';
 import {
   elementEnd,
@@ -60,7 +60,7 @@ export const FLAG_BITS = 2;
 
 /** A longer entry has this byte at both ends, and its length in four more. */
 export const LONG_ENTRY = 255;
-export const LONGEST_DISTANCE_MS = 2 ** 28;
+export const MAX_DISTANCE_MS = 2 ** 28;
 const LISTPACK_INT64_BYTES = 10;
 
 const baseId = new StreamId();
@@ -148,7 +148,7 @@ export function hasNarrowSequence(id: StreamId): boolean {
 /** The first number of an entry. Its id must not be below that of the node. */
 export function tagOf(id: StreamId, nodeId: StreamId, hasOwnFields: boolean): number {
   const distanceMs = (id.msLow >>> 0) - (nodeId.msLow >>> 0);
-  const isNear = id.msHigh === nodeId.msHigh && distanceMs < LONGEST_DISTANCE_MS;
+  const isNear = id.msHigh === nodeId.msHigh && distanceMs < MAX_DISTANCE_MS;
   const isNarrow = isNear && hasNarrowSequence(id);
   return (
     (isNarrow ? distanceMs << FLAG_BITS : EntryFlag.HasWideId) | (hasOwnFields ? EntryFlag.HasOwnFields : 0)

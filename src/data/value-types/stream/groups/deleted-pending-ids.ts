@@ -36,11 +36,11 @@ export class DeletedPendingIds {
     const { groups, lastId } = this.stream;
     const from = new StreamId().set(id);
     if (!from.step(1)) return null;
-    let least: StreamId | null = null;
+    let lowest: StreamId | null = null;
     for (const { pending } of groups.values()) {
-      if (pending.seek(from) && pending.current.id.compare(least ?? lastId) <= 0)
-        least = new StreamId().set(pending.current.id);
+      if (pending.seek(from) && pending.current.id.compare(lowest ?? lastId) <= 0)
+        lowest = new StreamId().set(pending.current.id);
     }
-    return least;
+    return lowest;
   }
 }

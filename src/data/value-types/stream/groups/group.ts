@@ -1,11 +1,11 @@
 /** A consumer group of a stream: its position, its consumers and its pending entries. */
-import { ByName, NAMED_ITEM_BYTES } from '../by-name.js';
+import { NamedItems, NAMED_ITEM_BYTES } from '../named-items.js';
 import type { Totals } from '../large-stream.js';
 import { StreamId } from '../stream-id.js';
 import { PendingEntries } from './pending-entries.js';
 
 /** The size of a group's objects on V8's heap. */
-const OWN_BYTES = 768;
+const HEAP_OVERHEAD_BYTES = 768;
 
 export interface Consumer {
   readonly name: string;
@@ -20,7 +20,7 @@ export interface Consumer {
 
 export class Group {
   readonly lastDeliveredId = new StreamId();
-  readonly consumers = new ByName<Consumer>();
+  readonly consumers = new NamedItems<Consumer>();
   readonly pending: PendingEntries;
   private readonly byNumber: (Consumer | null)[] = [null];
   private freeNumbers: number[] = [];
@@ -34,7 +34,7 @@ export class Group {
   ) {
     this.lastDeliveredId.set(lastDeliveredId);
     this.pending = new PendingEntries(totals, this.byNumber);
-    totals.partBytes += OWN_BYTES + name.length;
+    totals.partBytes += HEAP_OVERHEAD_BYTES + name.length;
   }
 
   /** Adds a consumer whose name is new. */
@@ -66,7 +66,7 @@ export class Group {
 
   free(): void {
     this.pending.free();
-    this.totals.partBytes -= OWN_BYTES + this.name.length;
+    this.totals.partBytes -= HEAP_OVERHEAD_BYTES + this.name.length;
     for (const { name } of this.consumers.values()) this.totals.partBytes -= NAMED_ITEM_BYTES + name.length;
   }
 

@@ -79,7 +79,7 @@ export class PendingEntries {
   }
 
   find(id: StreamId): boolean {
-    return this.byId.seek(keyOf(id)) && this.show();
+    return this.byId.seek(keyOf(id)) && this.select();
   }
 
   /** Goes to the first entry that is not below an id: of a consumer, or of all. */
@@ -95,19 +95,19 @@ export class PendingEntries {
   }
 
   last(): boolean {
-    return this.byId.last() && this.show();
+    return this.byId.last() && this.select();
   }
 
   /** Goes to the entry that was released first, or else to the one that was delivered first. */
   oldest(): boolean {
     const byTime = this.timeIndex();
-    return byTime.first() && this.showIndexed(byTime, TIME_WORDS);
+    return byTime.first() && this.selectIndexed(byTime, TIME_WORDS);
   }
 
   /** Continues after {@link oldest}. The entries must not change in between. */
   nextOldest(): boolean {
     const byTime = this.timeIndex();
-    return byTime.next() && this.showIndexed(byTime, TIME_WORDS);
+    return byTime.next() && this.selectIndexed(byTime, TIME_WORDS);
   }
 
   /** Adds or changes an entry, which becomes the current one. */
@@ -130,7 +130,7 @@ export class PendingEntries {
       if (oldOwner !== -1) this.count(oldOwner, -1);
       this.count(owner, 1);
     }
-    this.show();
+    this.select();
   }
 
   /** Adds or changes an entry so that it has no consumer. */
@@ -153,7 +153,7 @@ export class PendingEntries {
     const { byOwner } = this;
     while (consumer.pendingCount > 0) {
       // After a removal the index is at the start of that page, which is mostly the consumer's next entry.
-      if (byOwner.hasRow && byOwner.words[byOwner.at] === consumer.number) this.showIndexed(byOwner, 1);
+      if (byOwner.hasRow && byOwner.words[byOwner.at] === consumer.number) this.selectIndexed(byOwner, 1);
       else this.seek(MIN_ID, consumer);
       this.remove(current.id);
     }
@@ -198,7 +198,7 @@ export class PendingEntries {
     const rows = of === null ? this.byId : this.byOwner;
     if (rows.seek(of === null ? idKey : ownerKeyOf(of.number)) && isExclusive) rows.next();
     if (!rows.hasRow) return false;
-    return of === null ? this.show() : rows.words[rows.at] === of.number && this.showIndexed(rows, 1);
+    return of === null ? this.select() : rows.words[rows.at] === of.number && this.selectIndexed(rows, 1);
   }
 
   private timeIndex(): SortedRows {
@@ -221,13 +221,13 @@ export class PendingEntries {
     return timeKey;
   }
 
-  private showIndexed({ words, at }: SortedRows, idColumn: number): true {
+  private selectIndexed({ words, at }: SortedRows, idColumn: number): true {
     for (let i = 0; i < ID_WORDS; i++) idKey[i] = words[at + idColumn + i];
     this.byId.seek(idKey);
-    return this.show();
+    return this.select();
   }
 
-  private show(): true {
+  private select(): true {
     const { words, at } = this.byId;
     current.id.setWords(words[at], words[at + 1], words[at + 2], words[at + 3]);
     current.owner = words[at + Column.Owner];

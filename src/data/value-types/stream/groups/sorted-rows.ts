@@ -15,8 +15,8 @@ import {
 import type { Totals } from '../large-stream.js';
 import { compareWords } from '../stream-id.js';
 
-const FEWEST_ROWS = 4;
-const MOST_ROWS = 256;
+const MIN_ROWS = 4;
+const MAX_ROWS = 256;
 /** The object of a page and its view, on V8's heap. */
 const PAGE_OBJECT_BYTES = 160;
 const NO_WORDS: Int32Array = new Int32Array(0);
@@ -107,7 +107,7 @@ export class SortedRows {
   /** Goes to the row with a key, which is added if necessary. The caller may write its other words. */
   put(key: Int32Array): void {
     const isKnown = this.seek(key);
-    if (this.pages.length === 0) this.pages = [this.newPage(NO_WORDS, 0, 0, FEWEST_ROWS * this.rowWords)];
+    if (this.pages.length === 0) this.pages = [this.newPage(NO_WORDS, 0, 0, MIN_ROWS * this.rowWords)];
     if (this.size === 0) this.goTo(0, 0);
     let page = this.writablePage();
     if (isKnown) return;
@@ -132,7 +132,7 @@ export class SortedRows {
     const usedWords = page.end - page.start;
     if (--this.size === 0) page.start = page.end = 0;
     if (usedWords === 0 && this.size > 0) this.release(this.pages.splice(pageIndex, 1)[0]);
-    else if (usedWords * 8 < page.words.length && page.words.length > 4 * FEWEST_ROWS * rowWords)
+    else if (usedWords * 8 < page.words.length && page.words.length > 4 * MIN_ROWS * rowWords)
       this.replacePage(page.words.length / 4);
     this.goTo(Math.min(pageIndex, this.pages.length - 1), 0);
   }
@@ -195,7 +195,7 @@ export class SortedRows {
       page.start = 0;
       return this.goTo(pageIndex, at - start);
     }
-    if (end < MOST_ROWS * rowWords) return this.replacePage(2 * end);
+    if (end < MAX_ROWS * rowWords) return this.replacePage(2 * end);
     // Rows that are added in ascending order fill their pages.
     const cut = at === end ? end : end / 2;
     pages.splice(pageIndex + 1, 0, this.newPage(words, cut, end, end));

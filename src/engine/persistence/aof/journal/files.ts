@@ -2,10 +2,10 @@
 import { dirname } from 'node:path';
 import type { Disk } from '../../../../base/platform/platform.js';
 import { isSystemError } from '../../../../base/platform/system-errors.js';
-import { JOURNAL_SUFFIXES, logPathPrefix } from '../manifest.js';
+import { JOURNAL_SUFFIXES, aofPathPrefix } from '../manifest.js';
 
 export function segmentPaths(manifestPath: string): string[] {
-  return JOURNAL_SUFFIXES.map((suffix) => logPathPrefix(manifestPath) + suffix);
+  return JOURNAL_SUFFIXES.map((suffix) => aofPathPrefix(manifestPath) + suffix);
 }
 
 export function presentSegments(disk: Disk, manifestPath: string): string[] {

@@ -13,15 +13,15 @@
  */
 import type { FileHandle } from '../../../../base/platform/platform.js';
 import { isSystemError, systemErrorText } from '../../../../base/platform/system-errors.js';
-import { allocateBytes, NO_BYTES } from '../../../../base/resp/byte-ranges.js';
+import { allocateBytes, NO_BYTES } from '../../../../base/resp/buffer-operations.js';
 import type { Server } from '../../../server/server.js';
-import type { LogDirectory } from '../log-directory.js';
+import type { AofDirectory } from '../aof-directory.js';
 import { withJournal } from '../manifest.js';
 import { presentSegments, segmentPaths } from './files.js';
 import { BLOCK_BYTES, encodeRecord, LAP_BYTES, recordBytes, type PendingWrite } from './records.js';
 
 /** A segment doubles, but grows by at most this much at a time. The fsync after each step is as slow as that of an append. */
-const LARGEST_GROWTH_BYTES = 256 * 1024;
+const MAX_GROWTH_BYTES = 256 * 1024;
 /** After an error the journal is not used for this long. */
 const RETRY_MS = 30_000;
 const ZEROS = Buffer.alloc(BLOCK_BYTES);
@@ -46,7 +46,7 @@ export class Journal {
   /** @param onSynced called when the last write is durable, or else needs an fsync of the AOF */
   constructor(
     private readonly server: Server,
-    private readonly directory: LogDirectory,
+    private readonly directory: AofDirectory,
     private readonly onSynced: (isDurable: boolean) => void,
   ) {}
 
@@ -177,7 +177,7 @@ export class Journal {
 
 /** Grows a segment block by block, because the kernel would cache a longer write in larger pages, whose fsync takes longer. */
 function grow(segment: Segment): void {
-  const sizeBytes = segment.usedBytes + Math.min(segment.usedBytes, LARGEST_GROWTH_BYTES);
+  const sizeBytes = segment.usedBytes + Math.min(segment.usedBytes, MAX_GROWTH_BYTES);
   for (let at = segment.usedBytes; at < sizeBytes; at += BLOCK_BYTES) segment.handle.writeSync(ZEROS);
   segment.sizeBytes = sizeBytes;
 }

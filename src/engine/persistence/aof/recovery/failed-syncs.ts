@@ -8,7 +8,7 @@
 import { basename, dirname } from 'node:path';
 import type { Disk, FileHandle } from '../../../../base/platform/platform.js';
 import { isSystemError } from '../../../../base/platform/system-errors.js';
-import { logPathPrefix } from '../manifest.js';
+import { aofPathPrefix } from '../manifest.js';
 
 const SUFFIX = /^\.(\d+)\.failed-sync-(\d+)$/;
 
@@ -62,6 +62,6 @@ export class FailedSyncs {
   }
 
   private get prefix(): string {
-    return logPathPrefix(this.manifestPath());
+    return aofPathPrefix(this.manifestPath());
   }
 }

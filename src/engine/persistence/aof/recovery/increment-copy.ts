@@ -7,8 +7,8 @@ import type { Server } from '../../../server/server.js';
 import type { TemporaryFile } from '../../temporary-files.js';
 import { CommandReader } from '../command-reader.js';
 import { FileChecksums } from '../file-checksums.js';
-import type { LogDirectory } from '../log-directory.js';
-import type { LogFile } from '../manifest.js';
+import type { AofDirectory } from '../aof-directory.js';
+import type { AofFile } from '../manifest.js';
 import { saveEnd } from '../truncated-end.js';
 import { readRange } from '../read-range.js';
 
@@ -23,8 +23,8 @@ export class IncrementCopy {
   /** @param syncedBytes corruption before this offset has another cause, and is left for the load to report */
   constructor(
     private readonly server: Server,
-    private readonly directory: LogDirectory,
-    private readonly increment: LogFile,
+    private readonly directory: AofDirectory,
+    private readonly increment: AofFile,
     private readonly syncedBytes: number,
   ) {}
 
@@ -55,11 +55,11 @@ export class IncrementCopy {
       disk.syncDirectory(directory.path, end);
     };
     const sync: Done = (error) => (error === null ? copy.handle.sync(publish) : end(error));
-    const take = (block: Buffer): void => {
+    const consumeBlock = (block: Buffer): void => {
       copy.handle.writeSync(block);
       this.verify(block);
     };
-    readRange(disk, path, { start: 0, end: Infinity }, take, (error) =>
+    readRange(disk, path, { start: 0, end: Infinity }, consumeBlock, (error) =>
       error === null ? this.cutHole(copy, sync) : end(error),
     );
   }
@@ -70,12 +70,12 @@ export class IncrementCopy {
     if (reader.malformation !== null) return;
     reader.feed(block);
     while (reader.malformation === null) {
-      const start = reader.wholeBytes;
+      const start = reader.completeBytes;
       const kind = reader.next();
       if (kind === 'more') return;
       if (kind !== 'annotation') continue;
-      checksums.take(reader.annotation, reader.checksumAt(start), reader.wholeBytes);
-      this.mismatchEnd = checksums.mismatch === null ? null : (this.mismatchEnd ?? reader.wholeBytes);
+      checksums.onAnnotation(reader.annotation, reader.checksumAt(start), reader.completeBytes);
+      this.mismatchEnd = checksums.mismatch === null ? null : (this.mismatchEnd ?? reader.completeBytes);
     }
   }
 
@@ -83,9 +83,9 @@ export class IncrementCopy {
   private get intactBytes(): number | null {
     const { reader, checksums, mismatchEnd, syncedBytes } = this;
     if (mismatchEnd === null && reader.malformation === null) return null;
-    if ((mismatchEnd ?? reader.wholeBytes + 1) <= syncedBytes) return null;
+    if ((mismatchEnd ?? reader.completeBytes + 1) <= syncedBytes) return null;
     const knownBytes = Math.max(syncedBytes, checksums.verifiedBytes);
-    return knownBytes === 0 && mismatchEnd === null ? reader.wholeBytes : knownBytes;
+    return knownBytes === 0 && mismatchEnd === null ? reader.completeBytes : knownBytes;
   }
 
   /**

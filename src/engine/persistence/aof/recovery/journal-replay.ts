@@ -67,7 +67,7 @@ export class JournalReplay {
     }
     if (journaled === null) return done(null);
     const { sequence } = journaled;
-    if (sequence > incrementSequence) return this.noteMismatch(manifestPath, done);
+    if (sequence > incrementSequence) return this.handleMismatch(manifestPath, done);
     const increment = increments.find((each) => each.sequence === sequence);
     if (increment === undefined) return done(null);
     const path = `${dirname(manifestPath)}/${textFromBytes(increment.name)}`;
@@ -115,28 +115,29 @@ export class JournalReplay {
     const { offset, bytes } = journaled;
     const present = Buffer.alloc(bytes.length);
     let length = 0;
-    const take = (block: Buffer): void => void (length += block.copy(present, length));
-    const noteMatch = (state: JournalState): void => {
+    const consumeBlock = (block: Buffer): void => void (length += block.copy(present, length));
+    const recordMatch = (state: JournalState): void => {
       this.state = state;
       this.target = { path, journaled };
       done(null);
     };
-    readRange(this.disk, path, { start: offset, end: offset + bytes.length }, take, (error) => {
+    readRange(this.disk, path, { start: offset, end: offset + bytes.length }, consumeBlock, (error) => {
       if (error !== null) return done(error);
-      if (present.equals(bytes)) return noteMatch('complete');
-      if (present.some((byte, at) => byte !== 0 && byte !== bytes[at])) return this.noteMismatch(path, done);
+      if (present.equals(bytes)) return recordMatch('complete');
+      if (present.some((byte, at) => byte !== 0 && byte !== bytes[at]))
+        return this.handleMismatch(path, done);
       let checksum = EMPTY_CHECKSUM;
       const extend = (block: Buffer): void => void (checksum = extendChecksum(checksum, block));
       readRange(this.disk, path, { start: 0, end: offset }, extend, (prefixError) => {
         if (prefixError !== null) done(prefixError);
-        else if (checksum !== journaled.prefixChecksum) this.noteMismatch(path, done);
-        else noteMatch(length < bytes.length ? 'short' : 'zeroed');
+        else if (checksum !== journaled.prefixChecksum) this.handleMismatch(path, done);
+        else recordMatch(length < bytes.length ? 'short' : 'zeroed');
       });
     });
   }
 
   /** The checksums and the watermark of the AOF decide whether it may be loaded. */
-  private noteMismatch(path: string, done: Done): void {
+  private handleMismatch(path: string, done: Done): void {
     this.state = 'mismatch';
     this.report(`The AOF journal is not used, because it does not match ${path}.`);
     done(null);

@@ -10,7 +10,7 @@ import type { Machine } from '../machine.js';
 export type Args = readonly LuaValue[];
 
 /** The maximum number of results of one call of a function that unpacks bytes. Each result takes many times the memory of its bytes. */
-export const MOST_RESULTS = 1_000_000;
+export const MAX_RESULTS = 1_000_000;
 
 function wrongType(args: Args, position: number, expected: string): never {
   const found = position < args.length ? typeName(args[position]) : 'no value';

@@ -110,17 +110,17 @@ function formatOne(directive: Directive, args: Args, position: number): string {
 
 function signedInteger(directive: Directive, value: number): string {
   const { flags } = directive;
-  const whole = toInt64(value);
-  const sign = whole < 0n ? '-' : flags.includes('+') ? '+' : flags.includes(' ') ? ' ' : '';
-  return integerText(directive, sign, (whole < 0n ? -whole : whole).toString());
+  const integerPart = toInt64(value);
+  const sign = integerPart < 0n ? '-' : flags.includes('+') ? '+' : flags.includes(' ') ? ' ' : '';
+  return integerText(directive, sign, (integerPart < 0n ? -integerPart : integerPart).toString());
 }
 
 function unsignedInteger(directive: Directive, value: number): string {
   const { conversion, flags } = directive;
-  const whole = BigInt.asUintN(64, toInt64(value));
+  const integerPart = BigInt.asUintN(64, toInt64(value));
   const radix = conversion === 'o' ? 8 : conversion === 'u' ? 10 : 16;
-  const digits = whole.toString(radix);
-  const isMarked = flags.includes('#') && whole !== 0n;
+  const digits = integerPart.toString(radix);
+  const isMarked = flags.includes('#') && integerPart !== 0n;
   const prefix = !isMarked ? '' : radix === 8 ? '0' : radix === 16 ? '0x' : '';
   const text = integerText(directive, prefix, digits);
   return conversion === 'X' ? upper(text) : text;

@@ -71,8 +71,8 @@ export function openMath(machine: Machine, random: ScriptRandom): void {
     pow: (args) => [power(checkNumber(args, 0), checkNumber(args, 1))],
     modf: (args) => {
       const value = checkNumber(args, 0);
-      const whole = Math.trunc(value);
-      return [whole, Number.isFinite(value) ? value - whole : Number.isNaN(value) ? value : 0];
+      const integerPart = Math.trunc(value);
+      return [integerPart, Number.isFinite(value) ? value - integerPart : Number.isNaN(value) ? value : 0];
     },
     frexp: (args) => splitExponent(checkNumber(args, 0)),
     ldexp: (args) => [checkNumber(args, 0) * 2 ** checkInteger(args, 1)],

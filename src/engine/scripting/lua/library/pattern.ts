@@ -1,5 +1,5 @@
 /** Matches Lua patterns: `%a`, `[set]`, `*+-?`, captures, `%b()`, `%f[set]`, `%1`. */
-import { byteAt } from '../../../../base/resp/byte-ranges.js';
+import { byteAt } from '../../../../base/resp/buffer-operations.js';
 import { LuaRuntimeError } from '../error.js';
 import type { Machine } from '../machine.js';
 import { isStackOverflow } from '../stack-overflow.js';
@@ -43,7 +43,7 @@ export class PatternMatch {
     return this.captures.length;
   }
 
-  whole(start: number, end: number): string {
+  fullMatch(start: number, end: number): string {
     return this.subject.slice(start, end);
   }
 
@@ -122,9 +122,9 @@ export class PatternMatch {
         p = end + 1;
         continue;
       }
-      if (suffix === '*') return this.expandMost(s, p, end, 0);
-      if (suffix === '+') return this.expandMost(s, p, end, 1);
-      if (suffix === '-') return this.expandLeast(s, p, end);
+      if (suffix === '*') return this.expandGreedy(s, p, end, 0);
+      if (suffix === '+') return this.expandGreedy(s, p, end, 1);
+      if (suffix === '-') return this.expandLazy(s, p, end);
       if (s >= subject.length || !this.matchesSingle(s, p, end)) return -1;
       s++;
       p = end;
@@ -132,17 +132,17 @@ export class PatternMatch {
     return s;
   }
 
-  private expandMost(s: number, p: number, end: number, least: number): number {
+  private expandGreedy(s: number, p: number, end: number, minCount: number): number {
     let count = 0;
     while (s + count < this.subject.length && this.matchesSingle(s + count, p, end)) count++;
-    for (; count >= least; count--) {
+    for (; count >= minCount; count--) {
       const rest = this.match(s + count, end + 1);
       if (rest !== -1) return rest;
     }
     return -1;
   }
 
-  private expandLeast(from: number, p: number, end: number): number {
+  private expandLazy(from: number, p: number, end: number): number {
     for (let s = from; ; s++) {
       const rest = this.match(s, end + 1);
       if (rest !== -1) return rest;

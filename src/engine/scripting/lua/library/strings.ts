@@ -153,9 +153,9 @@ function* gsub(args: LuaValue[], machine: Machine): Callback {
     const end = match.at(position, isAnchored ? 1 : 0);
     if (end !== -1) {
       count++;
-      const whole = subject.slice(position, end);
+      const fullMatch = subject.slice(position, end);
       const value = yield* replacementFor(match, replacement, position, end);
-      const text = replaced(whole, value);
+      const text = replaced(fullMatch, value);
       machine.account(position - copiedTo + text.length);
       result.add(subject.slice(copiedTo, position));
       result.add(text);
@@ -201,7 +201,7 @@ function expand(template: string, match: PatternMatch, start: number, end: numbe
     }
     const next = template[++i] ?? '\0';
     if (next < '0' || next > '9') text.add(next);
-    else if (next === '0') text.add(match.whole(start, end));
+    else if (next === '0') text.add(match.fullMatch(start, end));
     else {
       const capture = match.capture(Number(next) - 1, start, end);
       text.add(typeof capture === 'number' ? numberToString(capture) : String(capture));
@@ -210,8 +210,8 @@ function expand(template: string, match: PatternMatch, start: number, end: numbe
   return text.finish();
 }
 
-function replaced(whole: string, value: LuaValue): string {
-  if (!isTruthy(value)) return whole;
+function replaced(fullMatch: string, value: LuaValue): string {
+  if (!isTruthy(value)) return fullMatch;
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return numberToString(value);
   throw new LuaRuntimeError(`invalid replacement value (a ${typeName(value)})`);

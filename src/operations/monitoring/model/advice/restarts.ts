@@ -2,15 +2,15 @@
  * Advice on starting a server that is down. Replicas without guards copy whatever their master comes back with, so that start is not always
  * safe. Pure.
  */
-import type { Scene } from '../findings/rule.js';
+import type { AssessmentContext } from '../findings/rule.js';
 import { failsOverOnRefusal, isGuarded, lacksDataset } from '../guards.js';
 import type { Group, Peer } from '../topology.js';
 import { advice, processStep, type Step } from './step.js';
 
-export function startOf(server: Peer, { groups, shell }: Scene): Step {
+export function startOf(server: Peer, { groups, adviceWriter }: AssessmentContext): Step {
   const group = groups.find(({ master }) => master === server);
-  if (group === undefined || shell.isManaged || !mayEraseReplicas(group))
-    return shell.start(server, 'server');
+  if (group === undefined || adviceWriter.isManaged || !mayEraseReplicas(group))
+    return adviceWriter.start(server, 'server');
   const { address } = server;
   const danger = 'its replicas would replace their data with whatever it has on disk';
   if (group.verdict.successor !== null)
@@ -21,7 +21,7 @@ export function startOf(server: Peer, { groups, shell }: Scene): Step {
 
 function mayEraseReplicas(group: Group): boolean {
   const { master, replicas, limits } = group;
-  if (limits.membersOnly || master.lastAnswer?.settings.get('appendonly') === 'yes') return false;
+  if (limits.membersOnly || master.lastResponse?.settings.get('appendonly') === 'yes') return false;
   if (replicas.every(lacksDataset)) return false;
   const running = replicas.filter(({ isAlive }) => isAlive);
   return !running.every(isGuarded) || !failsOverOnRefusal({ ...group, replicas: running });

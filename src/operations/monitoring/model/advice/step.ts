@@ -68,14 +68,14 @@ export function processStep(
 }
 
 /** Replaces a command that has placeholders in capitals with a sentence. */
-export function inWords(text: string, step: Step): Step {
+export function withSentence(text: string, step: Step): Step {
   return step.kind === 'command' ? advice(text, step.line) : step;
 }
 
-export function line(words: readonly (string | number)[]): string {
-  return words.map((word) => quoted(String(word))).join(' ');
+export function line(argv: readonly (string | number)[]): string {
+  return argv.map((arg) => quoted(String(arg))).join(' ');
 }
 
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+function quoted(arg: string): string {
+  return /^[\w@%+=:,./-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", `'\\''`)}'`;
 }

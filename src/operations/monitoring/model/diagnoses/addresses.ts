@@ -1,7 +1,7 @@
 /** Diagnoses of instances that run, but cannot be reached at the address that the others know. */
-import { addressIn, listedReplicas, partsOf } from '../../../../client/reply-text.js';
+import { addressIn, listedReplicas, splitAddress } from '../../../../client/reply-text.js';
 import { advice } from '../advice/step.js';
-import { answers, fact } from '../facts/fact.js';
+import { responds, fact } from '../facts/fact.js';
 import { replicationLink, sentinelLink } from '../facts/links.js';
 import {
   addressesOf,
@@ -11,7 +11,7 @@ import {
   serversOf,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from '../findings/rule.js';
 import { isLocalReplica } from '../sentinel-views.js';
 import type { Peer } from '../topology.js';
@@ -26,7 +26,7 @@ export const ADDRESS_DIAGNOSES: readonly Rule[] = [
   blindSentinels,
 ];
 
-function* protectedInstances({ topology, groups }: Scene): Iterable<Observation> {
+function* protectedInstances({ topology, groups }: AssessmentContext): Iterable<Observation> {
   for (const instance of [...allServers(topology), ...topology.sentinels]) {
     if (instance.problem?.denial !== 'protected-mode') continue;
     const group = groups.find(({ master }) => master === instance);
@@ -36,7 +36,7 @@ function* protectedInstances({ topology, groups }: Scene): Iterable<Observation>
       title: 'An instance is in protected mode, and refuses other machines',
       members: [instance.address],
       reason: 'It has no password, so it accepts only connections from its own machine.',
-      evidence: [answers(instance)],
+      evidence: [responds(instance)],
       commands: [advice('Give it a password, or set "protected-mode no" behind a firewall.')],
       explains: [
         ...effectsAt([instance], 'no-access', 'passwords-differ', 'master-down', 'no-replica', 'no-quorum'),
@@ -52,9 +52,9 @@ function isUnreachable({ problem }: Peer): boolean {
 }
 
 /** Neither this program nor the sentinels reach the address, although its owner shows that it runs. */
-function* wrongAnnouncements(scene: Scene): Iterable<Observation> {
-  const { shell } = scene;
-  for (const group of sentinelGroups(scene)) {
+function* wrongAnnouncements(context: AssessmentContext): Iterable<Observation> {
+  const { adviceWriter } = context;
+  for (const group of sentinelGroups(context)) {
     const { name, master, replicas, voters } = group;
     const linksTo = (instance: Peer) =>
       watchersOf(group).map(({ sentinel }) => sentinelLink(sentinel, name, instance));
@@ -69,8 +69,8 @@ function* wrongAnnouncements(scene: Scene): Iterable<Observation> {
         title: 'A replica announces an address that cannot be reached',
         members: [replica.address],
         reason: 'It replicates, but neither the sentinels nor this command can connect to it there.',
-        evidence: [link, answers(replica), ...linksTo(replica)],
-        commands: [shell.announce(replica, ['CONFIG', 'SET', 'replica-announce-ip'])],
+        evidence: [link, responds(replica), ...linksTo(replica)],
+        commands: [adviceWriter.announce(replica, ['CONFIG', 'SET', 'replica-announce-ip'])],
         explains: effectsAt([replica], 'unreachable-address'),
       };
     }
@@ -83,13 +83,13 @@ function* wrongAnnouncements(scene: Scene): Iterable<Observation> {
         title: 'A sentinel announces an address that cannot be reached',
         members: [sentinel.address],
         reason: 'It is running, but neither the other sentinels nor this command can connect to it there.',
-        evidence: [answers(sentinel), ...linksTo(sentinel)],
+        evidence: [responds(sentinel), ...linksTo(sentinel)],
         commands: [
           isLocal
             ? advice(
                 'A sentinel announces a loopback address if its line "sentinel monitor" has one. Check that line on each machine.',
               )
-            : shell.announce(sentinel, ['SENTINEL', 'CONFIG', 'SET', 'announce-ip']),
+            : adviceWriter.announce(sentinel, ['SENTINEL', 'CONFIG', 'SET', 'announce-ip']),
         ],
         explains: [...effectsAt([sentinel], 'unreachable-address'), ...effectsOfSentinels(lost, group)],
       };
@@ -98,8 +98,8 @@ function* wrongAnnouncements(scene: Scene): Iterable<Observation> {
 }
 
 /** Behind NAT a master may see its replicas at one address, or at its own. */
-function* sharedAnnouncements(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* sharedAnnouncements(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const { master } = group;
     const { info } = master;
     const lines = [...info].filter(([name, line]) => /^slave\d+$/.test(name) && line.includes('lag=0'));
@@ -108,9 +108,9 @@ function* sharedAnnouncements(scene: Scene): Iterable<Observation> {
     );
     const shared = addresses.filter(
       (address, index) =>
-        partsOf(address).port > 0 &&
+        splitAddress(address).port > 0 &&
         (addresses.indexOf(address) !== index ||
-          scene.readings.byAddress.get(address)?.answer?.id === master.id),
+          context.readings.byAddress.get(address)?.response?.id === master.id),
     );
     for (const address of new Set(shared))
       yield {
@@ -127,24 +127,24 @@ function* sharedAnnouncements(scene: Scene): Iterable<Observation> {
 }
 
 /** The master answers this program, but no reply of it reaches these sentinels. */
-function* blindSentinels(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* blindSentinels(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const { name, master } = group;
-    if (answers(master).value !== true) continue;
+    if (responds(master).value !== true) continue;
     const blind = watchersOf(group)
       .filter(({ view }) => view.master === master.address && !isLocalReplica(view.fields))
       .map(({ sentinel }) => ({ sentinel, link: sentinelLink(sentinel, name, master) }))
       .filter(({ link }) => link.value === false);
     if (blind.length === 0) continue;
     const sentinels = blind.map(({ sentinel }) => sentinel);
-    const isTls = isTlsPort(master, partsOf(master.address).port);
+    const isTls = isTlsPort(master, splitAddress(master.address).port);
     yield {
       code: 'unreachable-address',
       severity: 'advice',
       title: `${blind.length === 1 ? 'A sentinel gets' : 'Sentinels get'} no reply from the master${isTls ? "'s TLS port" : ''}`,
       members: addressesOf(sentinels),
       reason: `${master.address} is running, and answers this command.`,
-      evidence: [answers(master), ...blind.map(({ link }) => link)],
+      evidence: [responds(master), ...blind.map(({ link }) => link)],
       commands: [
         advice(
           isTls

@@ -11,23 +11,28 @@ import {
   serversOf,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from '../findings/rule.js';
 import { hasAddress, numberSetting, settingOf, type Server } from '../topology.js';
-import { keyCount } from '../writes.js';
+import { keyCount } from '../write-availability.js';
 
-export const CLUSTER_DIAGNOSES: readonly Rule[] = [blockedBuses, copiedNodeFiles, lostNodeFiles, loneNodes];
+export const CLUSTER_DIAGNOSES: readonly Rule[] = [
+  blockedBuses,
+  copiedNodeFiles,
+  lostNodeFiles,
+  isolatedNodes,
+];
 
-function nodesIn({ readings, topology }: Scene): Server[] {
+function nodesIn({ readings, topology }: AssessmentContext): Server[] {
   return readings.mode === 'cluster' ? allServers(topology) : [];
 }
 
-function groupsThatNeed(node: Server, { groups }: Scene): Scene['groups'] {
+function groupsThatNeed(node: Server, { groups }: AssessmentContext): AssessmentContext['groups'] {
   return groups.filter((group) => serversOf(group).includes(node) || group.voters.includes(node));
 }
 
-function* blockedBuses(scene: Scene): Iterable<Observation> {
-  const nodes = nodesIn(scene).filter(({ answer }) => answer !== null);
+function* blockedBuses(context: AssessmentContext): Iterable<Observation> {
+  const nodes = nodesIn(context).filter(({ response }) => response !== null);
   const failedLinks = new Map(
     nodes.map((node) => [
       node,
@@ -38,7 +43,7 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
   );
   const blocked = nodes.filter((node) => failedLinks.get(node)!.length >= majorityOf(nodes.length - 1));
   for (const node of blocked) {
-    const port = nodes.find((other) => other !== node)?.answer?.cluster?.nodes.get(node.id)?.busPort;
+    const port = nodes.find((other) => other !== node)?.response?.cluster?.nodes.get(node.id)?.busPort;
     const isAnnounced = (numberSetting(node, 'cluster-announce-bus-port') ?? 0) > 0;
     const isOddTls = nodes.some(
       (other) => settingOf(other, 'tls-cluster') !== settingOf(node, 'tls-cluster'),
@@ -60,7 +65,7 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
       commands: [advice(`At ${node.address}, check ${enumerated(suspects)}.`)],
       explains: [
         ...effectsAt([node], 'unreachable-address', 'disagreement'),
-        ...groupsThatNeed(node, scene).flatMap(failoverEffects),
+        ...groupsThatNeed(node, context).flatMap(failoverEffects),
         // A master that is cut off does not reach the others either.
         ...effectsAt(node.info.get('cluster_state') === 'fail' ? [node] : [], 'master-down'),
       ],
@@ -68,11 +73,13 @@ function* blockedBuses(scene: Scene): Iterable<Observation> {
   }
 }
 
-function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
-  const readings = [...scene.readings.byAddress.values()];
-  for (const node of nodesIn(scene)) {
-    const holders = readings.filter(({ answer }) => answer?.id === node.id);
-    const processes = new Map(holders.map(({ answer, address }) => [answer?.info.get('run_id'), address]));
+function* copiedNodeFiles(context: AssessmentContext): Iterable<Observation> {
+  const readings = [...context.readings.byAddress.values()];
+  for (const node of nodesIn(context)) {
+    const holders = readings.filter(({ response }) => response?.id === node.id);
+    const processes = new Map(
+      holders.map(({ response, address }) => [response?.info.get('run_id'), address]),
+    );
     if (processes.size < 2) continue;
     yield {
       code: 'copied-node-file',
@@ -91,19 +98,19 @@ function* copiedNodeFiles(scene: Scene): Iterable<Observation> {
       explains: [
         ...effectsAt([node], 'unreachable-address', 'disagreement', 'broken-replication'),
         // The other nodes keep a link to only one of two nodes with the same id.
-        ...groupsThatNeed(node, scene).flatMap(failoverEffects),
+        ...groupsThatNeed(node, context).flatMap(failoverEffects),
       ],
     };
   }
 }
 
 /** Finds nodes that have lost their nodes.conf. The others drop a node's address when another id responds there. */
-function* lostNodeFiles(scene: Scene): Iterable<Observation> {
-  for (const node of nodesIn(scene)) {
+function* lostNodeFiles(context: AssessmentContext): Iterable<Observation> {
+  for (const node of nodesIn(context)) {
     if (node.isAlive || (hasAddress(node) && node.problem?.kind !== 'unexpected')) continue;
-    const group = scene.groups.find(({ master }) => master === node);
+    const group = context.groups.find(({ master }) => master === node);
     const hasCopy = group?.replicas.some(
-      ({ answer }) => answer === null || keyCount(answer.info, 'keys') > 0,
+      ({ response }) => response === null || keyCount(response.info, 'keys') > 0,
     );
     yield {
       code: 'unreachable-address',
@@ -113,7 +120,7 @@ function* lostNodeFiles(scene: Scene): Iterable<Observation> {
       reason: `The others still wait for the id ${node.id}.`,
       evidence: [
         fact(
-          nodesIn(scene).find(({ answer }) => answer !== null) ?? node,
+          nodesIn(context).find(({ response }) => response !== null) ?? node,
           `the node ${node.id.slice(0, 8)} has an address`,
           false,
           'CLUSTER NODES',
@@ -132,10 +139,10 @@ function* lostNodeFiles(scene: Scene): Iterable<Observation> {
 }
 
 /** Finds nodes that know no other. Giving all slots to one would create a second cluster. */
-function* loneNodes(scene: Scene): Iterable<Observation> {
-  const nodes = nodesIn(scene);
+function* isolatedNodes(context: AssessmentContext): Iterable<Observation> {
+  const nodes = nodesIn(context);
   for (const node of nodes) {
-    const view = node.answer?.cluster;
+    const view = node.response?.cluster;
     if (view?.nodes.size !== 1 || view.myself.slots.length > 0) continue;
     yield {
       code: 'disagreement',
@@ -151,7 +158,7 @@ function* loneNodes(scene: Scene): Iterable<Observation> {
       ],
       explains: [
         ...effectsAt([node], 'disagreement'),
-        ...(scene.groups.length === 0 ? [{ address: null, codes: ['uncovered-slots' as const] }] : []),
+        ...(context.groups.length === 0 ? [{ address: null, codes: ['uncovered-slots' as const] }] : []),
       ],
     };
   }

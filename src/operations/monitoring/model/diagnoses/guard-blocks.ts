@@ -1,10 +1,16 @@
 /** The steps that a data-loss guard blocks, each with its reason and the command that overrides the guard. Pure. */
 import { enumerated } from '../../../../base/text/format.js';
-import { listedReplicas, partsOf } from '../../../../client/reply-text.js';
-import type { Shell } from '../advice/shell.js';
+import { listedReplicas, splitAddress } from '../../../../client/reply-text.js';
+import type { AdviceWriter } from '../advice/advice-writer.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact, isMaster } from '../facts/fact.js';
-import { addressesOf, effectsAt, type Observation, type Rule, type Scene } from '../findings/rule.js';
+import {
+  addressesOf,
+  effectsAt,
+  type Observation,
+  type Rule,
+  type AssessmentContext,
+} from '../findings/rule.js';
 import { holdAt, lacksDataset } from '../guards.js';
 import { fieldsFor } from '../sentinel-views.js';
 import { isVedette, type Candidate, type Group, type Hold, type Peer, type Server } from '../topology.js';
@@ -14,18 +20,18 @@ export const GUARD_BLOCKS: readonly Rule[] = [blockedResyncs, blockedPromotions,
 
 const code = 'blocked-by-guard';
 
-function* blockedResyncs({ groups, shell }: Scene): Iterable<Observation> {
+function* blockedResyncs({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const { master, replicas, verdict } of groups) {
     for (const replica of replicas) {
-      const { address, info, answer } = replica;
+      const { address, info, response } = replica;
       // The rest of the server's text is about the override.
       const cause = info.get('resync_blocked_reason')?.split(/\. This (?:replica|server) keeps /)[0];
       if (cause === undefined) continue;
-      const words = answer?.cluster
+      const args = response?.cluster
         ? ['CLUSTER', 'REPLICATE', master.id]
         : ['REPLICAOF', info.get('master_host') ?? '', info.get('master_port') ?? ''];
       const override = (purpose: string): Step[] =>
-        shell.discard(`${purpose} The replica then loses every key that only it has:`, replica, words);
+        adviceWriter.discard(`${purpose} The replica then loses every key that only it has:`, replica, args);
       const common = {
         code,
         members: [address],
@@ -62,12 +68,12 @@ function* blockedResyncs({ groups, shell }: Scene): Iterable<Observation> {
 }
 
 /** While the master runs, the finding `no-successor` has the reasons, and there is nothing to override. */
-function* blockedPromotions({ groups, shell }: Scene): Iterable<Observation> {
+function* blockedPromotions({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
-    const { master, replicas, replicaObstacle, limits } = group;
-    if (master.isAlive || replicaObstacle === null || limits.membersOnly) continue;
+    const { master, replicas, replicaBlocker, limits } = group;
+    if (master.isAlive || replicaBlocker === null || limits.membersOnly) continue;
     const blocks = replicas.flatMap((replica) => {
-      const block = replica.answer === null ? null : promotionBlock(replica, group);
+      const block = replica.response === null ? null : promotionBlock(replica, group);
       return block === null ? [] : { replica, block };
     });
     // Another replica may have a repair that loses nothing.
@@ -83,7 +89,7 @@ function* blockedPromotions({ groups, shell }: Scene): Iterable<Observation> {
         evidence: [fact(block.at, `${replica.address} has the data of the master`, false, block.source)],
         commands: [
           advice(`Bring ${master.address} back with its data if you can.`),
-          ...shell.discard(warning, block.at, block.words),
+          ...adviceWriter.discard(warning, block.at, block.args),
         ],
         explains: [...effectsAt([replica], 'disagreement'), ...ofGroup],
       };
@@ -96,22 +102,22 @@ interface PromotionBlock {
   readonly source: string;
   /** The instance that receives the override command. */
   readonly at: Peer;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
 }
 
 export function promotionBlock(replica: Candidate, group: Group): PromotionBlock | null {
   const held = holdOf(replica, group);
   if (held !== undefined && (replica.facts.priority !== 0 || lacksDataset(replica))) {
-    const words = ['SENTINEL', 'FAILOVER', group.name, 'ACCEPT-LOSS'];
-    return { reason: held.reason, source: 'SENTINEL REPLICAS', at: held.sentinel, words };
+    const args = ['SENTINEL', 'FAILOVER', group.name, 'ACCEPT-LOSS'];
+    return { reason: held.reason, source: 'SENTINEL REPLICAS', at: held.sentinel, args };
   }
   if (!lacksDataset(replica)) return null;
   // Sentinels without guards go by the priority, which the replica reports as 0 while its guards are on.
-  const words =
+  const args =
     group.electors === 'sentinels'
       ? ['CONFIG', 'SET', 'data-loss-guards', 'no']
       : ['CLUSTER', 'FAILOVER', 'FORCE'];
-  return { reason: "it has never had that master's data", source: 'INFO replication', at: replica, words };
+  return { reason: "it has never had that master's data", source: 'INFO replication', at: replica, args };
 }
 
 function holdOf(replica: Server, group: Group): (Hold & { readonly sentinel: Peer }) | undefined {
@@ -123,11 +129,11 @@ function holdOf(replica: Server, group: Group): (Hold & { readonly sentinel: Pee
     .at(0);
 }
 
-function* serversAhead(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* serversAhead(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const { master, replicas } = group;
     // Skip a replica with the master's lost data, because it is about to replace the master.
-    for (const replica of replicas.filter(({ answer, isHolder }) => answer !== null && !isHolder)) {
+    for (const replica of replicas.filter(({ response, isHolder }) => response !== null && !isHolder)) {
       const hold = holdOf(replica, group);
       if (hold?.kind !== 'ahead' || !master.isAlive) continue;
       yield {
@@ -144,27 +150,32 @@ function* serversAhead(scene: Scene): Iterable<Observation> {
             'SENTINEL REPLICAS',
           ),
         ],
-        commands: joinSteps('Copy the keys that you need to the master.', replica, master, scene.shell),
+        commands: joinSteps(
+          'Copy the keys that you need to the master.',
+          replica,
+          master,
+          context.adviceWriter,
+        ),
         explains: effectsAt([replica], 'disagreement', 'split-brain'),
       };
     }
   }
 }
 
-function joinSteps(precaution: string, server: Server, master: Server, shell: Shell): Step[] {
+function joinSteps(precaution: string, server: Server, master: Server, adviceWriter: AdviceWriter): Step[] {
   if (isMaster(master).value !== true) return [advice(precaution)];
-  const { host, port } = partsOf(master.address);
+  const { host, port } = splitAddress(master.address);
   const warning = `To make it a replica of ${master.address}, which loses every key that only ${server.address} has:`;
-  return [advice(precaution), ...shell.discard(warning, server, 'REPLICAOF', host, port)];
+  return [advice(precaution), ...adviceWriter.discard(warning, server, 'REPLICAOF', host, port)];
 }
 
-function* strangers(scene: Scene): Iterable<Observation> {
-  const { shell } = scene;
-  for (const group of sentinelGroups(scene)) {
+function* strangers(context: AssessmentContext): Iterable<Observation> {
+  const { adviceWriter } = context;
+  for (const group of sentinelGroups(context)) {
     const { name, master } = group;
-    for (const { server, kind, reason } of group.strangers ?? []) {
+    for (const { server, kind, reason } of group.foreignServers ?? []) {
       const { address } = server;
-      const { host, port } = partsOf(address);
+      const { host, port } = splitAddress(address);
       const listing = watchersOf(group).filter(({ view }) => fieldsFor(view, address) !== undefined);
       const unaware = listing.filter(({ view }) => holdAt(view, server, master) === null);
       const exception =
@@ -182,13 +193,13 @@ function* strangers(scene: Scene): Iterable<Observation> {
       } as const;
       const forget = listing
         .filter(({ sentinel }) => isVedette(sentinel))
-        .map(({ sentinel }) => shell.change(sentinel, 'SENTINEL', 'FORGET', name, host, port));
+        .map(({ sentinel }) => adviceWriter.change(sentinel, 'SENTINEL', 'FORGET', name, host, port));
       if (kind === 'unknown') {
         const precaution = 'If it belongs to another group, remove its entry with SENTINEL FORGET.';
         yield {
           ...common,
           title: "A server with unknown data has a replica's address",
-          commands: joinSteps(precaution, server, master, shell),
+          commands: joinSteps(precaution, server, master, adviceWriter),
         };
       } else if (server.id !== master.id) {
         yield {

@@ -3,17 +3,17 @@ import { counted, enumerated } from '../../../../base/text/format.js';
 import { numberIn } from '../../../../client/reply-text.js';
 import { advice, type Step } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
-import { addressesOf, serversOf, type Observation, type Scene } from '../findings/rule.js';
+import { addressesOf, serversOf, type Observation, type AssessmentContext } from '../findings/rule.js';
 import { isGuarded } from '../guards.js';
 import type { Group, Server } from '../topology.js';
-import { keyCount } from '../writes.js';
+import { keyCount } from '../write-availability.js';
 
 /** INFO rounds both times to seconds. */
 const ROUNDING_SECONDS = 2;
 /** The settings that are for other logins than a replica's. */
 const OTHER_LOGINS: readonly (string | undefined)[] = ['auth-pass', 'requirepass'];
 
-export function* lostHistories({ groups }: Scene): Iterable<Observation> {
+export function* lostHistories({ groups }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const { master, replicas } = group;
     const holders = endangeredReplicas(group);
@@ -41,7 +41,10 @@ export function* lostHistories({ groups }: Scene): Iterable<Observation> {
 }
 
 /** Marks the steps that would restore the link of such a replica as a loss. */
-export function withResyncWarnings(observations: readonly Observation[], { groups }: Scene): Observation[] {
+export function withResyncWarnings(
+  observations: readonly Observation[],
+  { groups }: AssessmentContext,
+): Observation[] {
   const endangered = new Set(
     groups.flatMap((group) => (endangeredReplicas(group).length > 0 ? addressesOf(serversOf(group)) : [])),
   );
@@ -65,10 +68,10 @@ function discarding(step: Step): Step {
 
 /** A durable replica refuses a master that lacks its writes, and a guard that has noticed the loss has its own finding. */
 function endangeredReplicas({ master, replicas, limits }: Group): Server[] {
-  if (limits.membersOnly || master.answer?.info.get('role') !== 'master') return [];
+  if (limits.membersOnly || master.response?.info.get('role') !== 'master') return [];
   return replicas.filter(
     (replica) =>
-      replica.answer?.info.get('master_link_status') === 'down' &&
+      replica.response?.info.get('master_link_status') === 'down' &&
       replica.info.get('empty_master') !== 'refused' &&
       !replica.info.has('resync_blocked') &&
       keyCount(replica.info, 'keys') > 0 &&

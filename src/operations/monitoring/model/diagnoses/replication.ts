@@ -1,19 +1,19 @@
 /** Diagnoses of the settings with which a replica reaches its master. */
 import { enumerated } from '../../../../base/text/format.js';
 import { addressIn, listedReplicas, numberIn } from '../../../../client/reply-text.js';
-import { PASSWORD } from '../advice/shell.js';
-import { advice, inWords } from '../advice/step.js';
+import { PASSWORD } from '../advice/advice-writer.js';
+import { advice, withSentence } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
 import { replicaLogin } from '../facts/logins.js';
 import {
   effectsAt,
   serversOf,
-  type Blame,
+  type FindingRef,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from '../findings/rule.js';
-import { lacksReplicas } from '../writes.js';
+import { lacksReplicas } from '../write-availability.js';
 import { equalPassword } from '../risks.js';
 import { numberSetting, settingOf, type Group, type Server } from '../topology.js';
 
@@ -21,7 +21,7 @@ export const REPLICATION_DIAGNOSES: readonly Rule[] = [
   differentPasswords,
   wrongMasterauth,
   deniedReplication,
-  refusedStrangers,
+  refusedUnknownReplicas,
   plainReplication,
   chainedReplicas,
 ];
@@ -33,7 +33,7 @@ const MAX_RETRY_GAP_MS = 5000;
 const MIN_REPEATED_LOGINS = 3;
 
 /** Clients use the master's password now, so that is the right one. */
-function* differentPasswords({ groups, shell }: Scene): Iterable<Observation> {
+function* differentPasswords({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const { master, replicas } of groups) {
     const password = settingOf(master, 'requirepass');
     for (const replica of replicas) {
@@ -47,14 +47,14 @@ function* differentPasswords({ groups, shell }: Scene): Iterable<Observation> {
         evidence: [
           fact(replica, `${replica.address} has the requirepass of ${master.address}`, false, 'CONFIG GET'),
         ],
-        commands: [equalPassword(replica, master, shell)],
+        commands: [equalPassword(replica, master, adviceWriter)],
         setting: 'requirepass',
       };
     }
   }
 }
 
-function* wrongMasterauth({ groups, shell }: Scene): Iterable<Observation> {
+function* wrongMasterauth({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const { master, replicas } = group;
     for (const server of replicas.length === 0 ? [] : serversOf(group)) {
@@ -66,7 +66,7 @@ function* wrongMasterauth({ groups, shell }: Scene): Iterable<Observation> {
         isSet &&
         isUnlinked &&
         settingOf(server, 'masteruser') === '' &&
-        master.answer?.checks.rights?.users?.get('default')?.needsPassword === false;
+        master.response?.checks.rights?.users?.get('default')?.needsPassword === false;
       if (login.value !== false && !isNeedless) continue;
       const role = server === master ? 'master' : 'replica';
       const result =
@@ -85,11 +85,11 @@ function* wrongMasterauth({ groups, shell }: Scene): Iterable<Observation> {
         reason: result,
         evidence: [isNeedless ? { ...login, value: false } : login],
         commands: isNeedless
-          ? [shell.set(server, 'masterauth', '')]
+          ? [adviceWriter.set(server, 'masterauth', '')]
           : [
-              inWords(
+              withSentence(
                 'Give every server the password for replication as its masterauth.',
-                shell.set(server, 'masterauth', PASSWORD.word),
+                adviceWriter.set(server, 'masterauth', PASSWORD.word),
               ),
             ],
         setting: 'masterauth',
@@ -99,7 +99,7 @@ function* wrongMasterauth({ groups, shell }: Scene): Iterable<Observation> {
 }
 
 /** The findings about a master that lacks the replicas which it refuses. */
-function effectsOfRefusal({ master, replicas }: Group): Blame[] {
+function effectsOfRefusal({ master, replicas }: Group): FindingRef[] {
   const unlinked = replicas.filter(({ isLinked }) => isLinked === false);
   return [
     ...effectsAt([master], 'no-replica'),
@@ -108,10 +108,10 @@ function effectsOfRefusal({ master, replicas }: Group): Blame[] {
   ];
 }
 
-function* deniedReplication({ groups, shell }: Scene): Iterable<Observation> {
+function* deniedReplication({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const { master } = group;
-    const rejection = master.answer?.checks.rights?.rejections.find(
+    const rejection = master.response?.checks.rights?.rejections.find(
       ({ reason, object }) => reason === 'command' && REPLICATION_COMMANDS.includes(object),
     );
     if (rejection === undefined) continue;
@@ -125,7 +125,7 @@ function* deniedReplication({ groups, shell }: Scene): Iterable<Observation> {
       evidence: [fact(master, `${master.address} lets ${user} replicate`, false, 'ACL LOG')],
       commands: [
         advice('Grant them, also in the ACL file or the configuration of each server:'),
-        shell.change(master, 'ACL', 'SETUSER', user, '+ping', '+psync', '+replconf'),
+        adviceWriter.change(master, 'ACL', 'SETUSER', user, '+ping', '+psync', '+replconf'),
       ],
       explains: effectsOfRefusal(group),
     };
@@ -133,26 +133,27 @@ function* deniedReplication({ groups, shell }: Scene): Iterable<Observation> {
 }
 
 /** Neither a master nor its sentinels list a replica that has never logged in. */
-function* refusedStrangers({ groups, readings }: Scene): Iterable<Observation> {
+function* refusedUnknownReplicas({ groups, readings }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const { master, replicas, voters } = group;
-    const { answer } = master;
-    if (answer === null || replicas.some((replica) => replicaLogin(replica, master).value !== true)) continue;
+    const { response } = master;
+    if (response === null || replicas.some((replica) => replicaLogin(replica, master).value !== true))
+      continue;
     const common = {
       code: 'passwords-differ',
       severity: 'advice',
       members: [master.address],
       explains: effectsAt([master], 'no-replica'),
     } as const;
-    const failedLogins = (answer.checks.rights?.rejections ?? []).filter(
+    const failedLogins = (response.checks.rights?.rejections ?? []).filter(
       ({ reason, count }) => reason === 'auth' && count >= MIN_REPEATED_LOGINS,
     );
     const areSentinelsIn =
-      readings.mode === 'cluster' || (answer.checks.rights?.subscribers?.length ?? 0) >= voters.length;
-    if (answer.atMs - (answer.syncRejectedAtMs ?? -Infinity) < MAX_RETRY_GAP_MS) {
+      readings.mode === 'cluster' || (response.checks.rights?.subscribers?.length ?? 0) >= voters.length;
+    if (response.atMs - (response.syncRejectedAtMs ?? -Infinity) < MAX_RETRY_GAP_MS) {
       yield {
         ...common,
-        title: answer.info.has('errorstat_WRONGPASS')
+        title: response.info.has('errorstat_WRONGPASS')
           ? 'A master keeps refusing a replica, as with a wrong masterauth or masteruser'
           : 'A master keeps refusing a replica that has no masterauth',
         reason: 'The master does not list a replica before its login, so its address is unknown.',
@@ -174,11 +175,11 @@ function* refusedStrangers({ groups, readings }: Scene): Iterable<Observation> {
   }
 }
 
-export function isTlsPort({ answer }: Server, port: number | null): boolean {
-  return numberIn(answer?.settings, 'tls-port') === port && port !== 0;
+export function isTlsPort({ response }: Server, port: number | null): boolean {
+  return numberIn(response?.settings, 'tls-port') === port && port !== 0;
 }
 
-function* plainReplication({ groups, shell }: Scene): Iterable<Observation> {
+function* plainReplication({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const { master, replicas } = group;
     for (const server of serversOf(group)) {
@@ -196,14 +197,14 @@ function* plainReplication({ groups, shell }: Scene): Iterable<Observation> {
         members: [server.address],
         reason: 'It cannot replicate from the TLS port of another server.',
         evidence: [fact(server, `${server.address} replicates with TLS`, false, 'CONFIG GET')],
-        commands: [shell.set(server, 'tls-replication', 'yes')],
+        commands: [adviceWriter.set(server, 'tls-replication', 'yes')],
         explains: effectsAt([server], 'broken-replication'),
       };
     }
   }
 }
 
-function* chainedReplicas({ groups }: Scene): Iterable<Observation> {
+function* chainedReplicas({ groups }: AssessmentContext): Iterable<Observation> {
   for (const { master, replicas, electors } of groups) {
     for (const replica of electors === 'sentinels' ? replicas : []) {
       if (replica.info.get('role') !== 'slave') continue;

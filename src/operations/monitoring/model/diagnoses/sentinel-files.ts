@@ -1,10 +1,10 @@
 /** Diagnoses of the lines `sentinel monitor` and `sentinel myid`. */
-import { leadsToOwnMachine } from '../../../../base/platform/numeric-address.js';
+import { isLocalMachineHost } from '../../../../base/platform/numeric-address.js';
 import { counted, enumerated } from '../../../../base/text/format.js';
-import { addressIn, numberIn, partsOf } from '../../../../client/reply-text.js';
+import { addressIn, numberIn, splitAddress } from '../../../../client/reply-text.js';
 import { majorityOf } from '../../../../failover/vote-count.js';
 import { advice, line } from '../advice/step.js';
-import { answers, fact, isMaster } from '../facts/fact.js';
+import { responds, fact, isMaster } from '../facts/fact.js';
 import {
   addressesOf,
   effectsAt,
@@ -12,7 +12,7 @@ import {
   serversOf,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from '../findings/rule.js';
 import { flagsOf, isLocalReplica, viewOf } from '../sentinel-views.js';
 import { compareAddresses, type Server } from '../topology.js';
@@ -31,21 +31,21 @@ export const SENTINEL_FILE_DIAGNOSES: readonly Rule[] = [
 const MIN_SENTINELS = 3;
 
 export function isLoopback(address: string): boolean {
-  return leadsToOwnMachine(partsOf(address).host);
+  return isLocalMachineHost(splitAddress(address).host);
 }
 
 /** Whether a master is known to have more sentinels than they count themselves. */
-export function mayMissOthers(group: JudgedGroup, scene: Scene): boolean {
+export function mayMissOthers(group: JudgedGroup, context: AssessmentContext): boolean {
   const rules = [loopbackMasters, copiedFiles, splitSentinels];
-  return group.votes.known < MIN_SENTINELS || rules.some((rule) => [...rule(scene)].length > 0);
+  return group.votes.known < MIN_SENTINELS || rules.some((rule) => [...rule(context)].length > 0);
 }
 
 function correction(name: string, address: string): string {
   return `Stop each such sentinel, put ${address} into the line "sentinel monitor ${name}" of its file, remove the lines "sentinel known-replica", and start it again.`;
 }
 
-function* loopbackMasters(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* loopbackMasters(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const { name, master, voters } = group;
     for (const { sentinel, view } of watchersOf(group)) {
       if (!isLoopback(view.master)) continue;
@@ -86,8 +86,8 @@ function currentWatchers(group: JudgedGroup): ReturnType<typeof watchersOf> {
   return isFailingOver ? [] : watchers.filter((_, index) => epochs.every((epoch) => epoch <= epochs[index]));
 }
 
-function* monitoredReplicas(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* monitoredReplicas(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const servers = serversOf(group);
     const wrong = currentWatchers(group).flatMap(({ sentinel, view }) => {
       const server = servers.find(({ address }) => address === view.master);
@@ -148,8 +148,8 @@ function topOfChain(replica: Server, servers: readonly Server[]): string | null 
   return null;
 }
 
-function* rivalMasters(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* rivalMasters(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const named = currentWatchers(group).map(({ view }) => view.master);
     const masters = serversOf(group).filter(
       (server) => named.includes(server.address) && isMaster(server).value === true,
@@ -180,8 +180,8 @@ function* rivalMasters(scene: Scene): Iterable<Observation> {
   }
 }
 
-function* unknownMasters(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* unknownMasters(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const { master, replicas, name } = group;
     const effects = [
       ...failoverEffects(group),
@@ -206,8 +206,8 @@ function* unknownMasters(scene: Scene): Iterable<Observation> {
       title: needsTls
         ? 'The monitored address is a TLS port'
         : 'No server has ever answered the sentinels at the monitored address',
-      reason: `This command gets no reply there either (${answers(master).source}).`,
-      evidence: [answers(master)],
+      reason: `This command gets no reply there either (${responds(master).source}).`,
+      evidence: [responds(master)],
       commands: [
         advice(
           needsTls
@@ -221,22 +221,22 @@ function* unknownMasters(scene: Scene): Iterable<Observation> {
 }
 
 /** Finds sentinels that share an id. Vedette's report such twins, and stock ones show their id in the names of their connections. */
-function* copiedFiles(scene: Scene): Iterable<Observation> {
-  const sentinels = [...scene.readings.byAddress.values()].filter(({ kind }) => kind === 'sentinel');
-  const groups = sentinelGroups(scene);
-  for (const sentinel of scene.topology.sentinels) {
+function* copiedFiles(context: AssessmentContext): Iterable<Observation> {
+  const sentinels = [...context.readings.byAddress.values()].filter(({ kind }) => kind === 'sentinel');
+  const groups = sentinelGroups(context);
+  for (const sentinel of context.topology.sentinels) {
     const { id, address } = sentinel;
-    const holders = sentinels.filter(({ answer }) => id !== '' && answer?.id === id);
-    const processes = new Map(holders.map((each) => [each.answer?.info.get('run_id'), each.address]));
+    const holders = sentinels.filter(({ response }) => id !== '' && response?.id === id);
+    const processes = new Map(holders.map((each) => [each.response?.info.get('run_id'), each.address]));
     const reported = holders.flatMap(
-      ({ answer }) => answer?.info.get('sentinel_duplicates')?.split(',') ?? [],
+      ({ response }) => response?.info.get('sentinel_duplicates')?.split(',') ?? [],
     );
     // A sentinel has one subscription for each name and each address under which it monitors a server.
     const hasTwins = groups.some(({ master }) => {
-      const entries = (sentinel.answer?.masters ?? [])
+      const entries = (sentinel.response?.masters ?? [])
         .flatMap(({ fields, replicas }) => [fields, ...replicas])
         .filter((fields) => fields.get('runid') === master.id);
-      const subscribers = master.answer?.checks.rights?.subscribers ?? [];
+      const subscribers = master.response?.checks.rights?.subscribers ?? [];
       return subscribers.filter((each) => id.startsWith(each.id)).length > Math.max(1, entries.length);
     });
     if (processes.size < 2 && reported.length === 0 && !hasTwins) continue;
@@ -264,20 +264,22 @@ function* copiedFiles(scene: Scene): Iterable<Observation> {
 }
 
 /** Sentinels find each other only under the same name. */
-function* splitSentinels(scene: Scene): Iterable<Observation> {
-  const groups = sentinelGroups(scene);
+function* splitSentinels(context: AssessmentContext): Iterable<Observation> {
+  const groups = sentinelGroups(context);
   for (const group of groups) {
     const { master, voters } = group;
     const rivals = groups.filter((other) => other.master.address === master.address);
-    const strangers = (master.answer?.checks.rights?.subscribers ?? []).filter(
+    const strangers = (master.response?.checks.rights?.subscribers ?? []).filter(
       ({ id }) => !voters.some((voter) => voter.id.startsWith(id)),
     );
     const isSplit =
       rivals.length > 1 &&
-      rivals.some((other) => voters.some((voter) => voter.answer && !viewOf(voter, other.name)));
+      rivals.some((other) => voters.some((voter) => voter.response && !viewOf(voter, other.name)));
     // A sentinel that has just started is unknown until its first hello.
-    const isSettled = voters.every(({ answer }) => (numberIn(answer?.info, 'uptime_in_seconds') ?? 3) >= 3);
-    const isPublishing = master.answer?.checks.rights?.rejections.every(({ reason }) => reason === 'auth');
+    const isSettled = voters.every(
+      ({ response }) => (numberIn(response?.info, 'uptime_in_seconds') ?? 3) >= 3,
+    );
+    const isPublishing = master.response?.checks.rights?.rejections.every(({ reason }) => reason === 'auth');
     if (rivals[0] !== group || !(isSplit || (strangers.length > 0 && isSettled && isPublishing === true)))
       continue;
     const hosts = enumerated([...new Set(strangers.map(({ host }) => host))]);
@@ -302,8 +304,8 @@ function* splitSentinels(scene: Scene): Iterable<Observation> {
   }
 }
 
-function* lowQuorums(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* lowQuorums(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const { name, voters } = group;
     const hasty = watchersOf(group).filter(({ view }) => numberIn(view.fields, 'quorum') === 1);
     // With different quorums the finding `settings-differ` has the advice.
@@ -316,7 +318,7 @@ function* lowQuorums(scene: Scene): Iterable<Observation> {
       members: [],
       reason: 'One sentinel with a bad link can start a failover of a working master.',
       commands: hasty.map(({ sentinel }) =>
-        scene.shell.change(sentinel, 'SENTINEL', 'SET', name, 'quorum', majorityOf(voters.length)),
+        context.adviceWriter.change(sentinel, 'SENTINEL', 'SET', name, 'quorum', majorityOf(voters.length)),
       ),
     };
   }

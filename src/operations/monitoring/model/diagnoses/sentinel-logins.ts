@@ -1,8 +1,8 @@
 /** Diagnoses of the passwords and permissions that sentinels need. */
 import { enumerated } from '../../../../base/text/format.js';
 import type { Rejection } from '../../reading/reading.js';
-import { PASSWORD, type Shell } from '../advice/shell.js';
-import { advice, inWords, type Step } from '../advice/step.js';
+import { PASSWORD, type AdviceWriter } from '../advice/advice-writer.js';
+import { advice, withSentence, type Step } from '../advice/step.js';
 import { fact } from '../facts/fact.js';
 import { peerLogin, sentinelLogin } from '../facts/logins.js';
 import {
@@ -12,7 +12,7 @@ import {
   serversOf,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from '../findings/rule.js';
 import { unverifiedSentinels } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
@@ -29,8 +29,8 @@ export const SENTINEL_LOGIN_DIAGNOSES: readonly Rule[] = [
 const HELLO_CHANNEL = '__sentinel__:hello';
 const MONITORING_COMMANDS = ['ping', 'info', 'publish', 'subscribe'];
 
-function* refusedSentinels(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* refusedSentinels(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const logins = watchersOf(group).flatMap(({ sentinel }) =>
       serversOf(group)
         .filter((server) => monitoringRejectionsAt(server).length === 0)
@@ -55,7 +55,7 @@ function* refusedSentinels(scene: Scene): Iterable<Observation> {
         members: addressesOf(sentinels),
         reason: `The servers of ${group.name} refuse ${sentinels.length === 1 ? 'its' : 'their'} login. A wrong auth-user has the same effect.`,
         evidence: ofWrongSentinels.map(({ login }) => login),
-        commands: sentinels.map((sentinel) => setAuthPass(sentinel, group.name, scene.shell)),
+        commands: sentinels.map((sentinel) => setAuthPass(sentinel, group.name, context.adviceWriter)),
         setting: 'auth-pass',
         explains: effectsOfSentinels(sentinels, group),
       };
@@ -68,9 +68,9 @@ function* refusedSentinels(scene: Scene): Iterable<Observation> {
         reason: 'It refuses the login of sentinels that the other servers accept.',
         evidence: atOddServers.map(({ login }) => login),
         commands: servers.map((server) =>
-          inWords(
+          withSentence(
             "Give it the others' requirepass, or their ACL user for the sentinels.",
-            scene.shell.change(server, 'CONFIG', 'SET', 'requirepass', PASSWORD.word),
+            context.adviceWriter.change(server, 'CONFIG', 'SET', 'requirepass', PASSWORD.word),
           ),
         ),
         setting: 'auth-pass',
@@ -80,27 +80,27 @@ function* refusedSentinels(scene: Scene): Iterable<Observation> {
 }
 
 function hasSameUsers(a: Server, b: Server): boolean {
-  const [first, second] = [a, b].map(({ answer }) => answer?.checks.rights?.users);
+  const [first, second] = [a, b].map(({ response }) => response?.checks.rights?.users);
   return !!first && !!second && JSON.stringify([...first]) === JSON.stringify([...second]);
 }
 
-export function setAuthPass(sentinel: Peer, name: string, shell: Shell): Step {
-  return inWords(
+export function setAuthPass(sentinel: Peer, name: string, adviceWriter: AdviceWriter): Step {
+  return withSentence(
     `Put the servers' password into "sentinel auth-pass ${name}", in the file or with SENTINEL SET.`,
-    shell.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', PASSWORD.word),
+    adviceWriter.change(sentinel, 'SENTINEL', 'SET', name, 'auth-pass', PASSWORD.word),
   );
 }
 
-function monitoringRejectionsAt({ answer }: Server): Rejection[] {
-  return (answer?.checks.rights?.rejections ?? []).filter(
+function monitoringRejectionsAt({ response }: Server): Rejection[] {
+  return (response?.checks.rights?.rejections ?? []).filter(
     ({ object, clientName }) =>
       object === HELLO_CHANNEL ||
       (clientName.startsWith('sentinel-') && MONITORING_COMMANDS.includes(object)),
   );
 }
 
-function* missingPermissions(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* missingPermissions(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     for (const server of serversOf(group)) {
       const rejections = monitoringRejectionsAt(server);
       if (rejections.length === 0) continue;
@@ -118,7 +118,7 @@ function* missingPermissions(scene: Scene): Iterable<Observation> {
         ),
         commands: [
           advice('Grant it, also in the ACL file or the configuration:'),
-          scene.shell.change(server, 'ACL', 'SETUSER', user, rules),
+          context.adviceWriter.change(server, 'ACL', 'SETUSER', user, rules),
         ],
         explains: [
           ...effectsAt([server], 'order-refused'),
@@ -129,8 +129,8 @@ function* missingPermissions(scene: Scene): Iterable<Observation> {
   }
 }
 
-function* refusedPeers(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* refusedPeers(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const refusals = watchersOf(group)
       .flatMap(({ sentinel }) =>
         group.voters.map((other) => ({ other, login: peerLogin(sentinel, group.name, other) })),
@@ -146,9 +146,9 @@ function* refusedPeers(scene: Scene): Iterable<Observation> {
       reason: 'A sentinel logs in at the others with its sentinel-pass, or else with its own requirepass.',
       evidence: refusals.map(({ login }) => login),
       commands: refusing.map((sentinel) =>
-        inWords(
+        withSentence(
           'Give all sentinels the same requirepass, or a sentinel-user and sentinel-pass that all accept.',
-          scene.shell.change(sentinel, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD'),
+          context.adviceWriter.change(sentinel, 'ACL', 'SETUSER', 'default', 'resetpass', '>PASSWORD'),
         ),
       ),
       setting: 'sentinel-pass',
@@ -158,8 +158,8 @@ function* refusedPeers(scene: Scene): Iterable<Observation> {
 }
 
 /** Finds sentinels that have not proved the password. Nobody lists them, so they are not queried. */
-function* unverifiedPeers(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* unverifiedPeers(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     const listed = addressesOf(group.voters);
     const reports = watchersOf(group).flatMap(({ sentinel, view }) =>
       unverifiedSentinels(view)
@@ -187,7 +187,9 @@ function* unverifiedPeers(scene: Scene): Iterable<Observation> {
         advice(
           `If there is no such sentinel, deny applications the channel ${HELLO_CHANNEL}, and send this to one sentinel at a time:`,
         ),
-        ...sentinels.map((sentinel) => scene.shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
+        ...sentinels.map((sentinel) =>
+          context.adviceWriter.change(sentinel, 'SENTINEL', 'RESET', group.name),
+        ),
       ],
       setting: 'sentinel-pass',
       explains: group.votes.working < group.votes.needed ? failoverEffects(group) : [],
@@ -195,10 +197,10 @@ function* unverifiedPeers(scene: Scene): Iterable<Observation> {
   }
 }
 
-function* refusedVoteRequests(scene: Scene): Iterable<Observation> {
-  for (const group of sentinelGroups(scene)) {
+function* refusedVoteRequests(context: AssessmentContext): Iterable<Observation> {
+  for (const group of sentinelGroups(context)) {
     for (const sentinel of group.voters) {
-      const user = sentinel.answer?.checks.userWithoutVote;
+      const user = sentinel.response?.checks.userWithoutVote;
       if (user === undefined) continue;
       yield {
         code: 'order-refused',
@@ -209,7 +211,7 @@ function* refusedVoteRequests(scene: Scene): Iterable<Observation> {
         evidence: [fact(sentinel, `${sentinel.address} lets ${user} ask for its vote`, false, 'ACL DRYRUN')],
         commands: [
           advice('Grant it, also in the ACL file or the configuration:'),
-          scene.shell.change(sentinel, 'ACL', 'SETUSER', user, '+sentinel'),
+          context.adviceWriter.change(sentinel, 'ACL', 'SETUSER', user, '+sentinel'),
         ],
         explains: group.votes.working < group.votes.needed ? failoverEffects(group) : [],
       };

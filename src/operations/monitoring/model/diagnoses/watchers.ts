@@ -1,12 +1,12 @@
 /** The sentinels of a master, as the diagnoses need them. Pure. */
 import type { SentinelView } from '../../reading/reading.js';
-import { effectsAt, failoverEffects, type Blame, type Scene } from '../findings/rule.js';
+import { effectsAt, failoverEffects, type FindingRef, type AssessmentContext } from '../findings/rule.js';
 import { viewOf } from '../sentinel-views.js';
 import type { Group, Peer } from '../topology.js';
 
-export type JudgedGroup = Scene['groups'][number];
+export type JudgedGroup = AssessmentContext['groups'][number];
 
-export function sentinelGroups({ groups }: Scene): JudgedGroup[] {
+export function sentinelGroups({ groups }: AssessmentContext): JudgedGroup[] {
   return groups.filter((group) => group.electors === 'sentinels' && watchersOf(group).length > 0);
 }
 
@@ -19,7 +19,7 @@ export function watchersOf({ name, voters }: Group): { sentinel: Peer; view: Sen
 }
 
 /** What follows if these sentinels cannot do their work. A failover depends on them only if the others are too few. */
-export function effectsOfSentinels(sentinels: readonly Peer[], group: JudgedGroup): Blame[] {
+export function effectsOfSentinels(sentinels: readonly Peer[], group: JudgedGroup): FindingRef[] {
   const others = group.voters.filter(
     (voter) => voter.isAlive && !sentinels.some(({ address }) => address === voter.address),
   );

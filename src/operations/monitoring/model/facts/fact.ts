@@ -14,26 +14,26 @@ export interface Fact {
 
 /** @param observer the instance whose response, or lack of one, shows the fact */
 export function fact(
-  witness: Pick<Peer, 'observedMs'>,
+  observer: Pick<Peer, 'observedMs'>,
   claim: string,
   value: boolean | null,
   source: string,
 ): Fact {
-  return { claim, value, source, observedMs: witness.observedMs };
+  return { claim, value, source, observedMs: observer.observedMs };
 }
 
 /** Whether an instance replies to this program at its announced address. */
-export function answers(peer: Peer): Fact {
-  const { name, problem, answer } = peer;
+export function responds(peer: Peer): Fact {
+  const { name, problem, response } = peer;
   const claim = `${name} answers this command`;
   if (problem !== null) return fact(peer, claim, false, problem.text);
-  return answer === null ? fact(peer, claim, null, 'it was not asked') : fact(peer, claim, true, 'INFO');
+  return response === null ? fact(peer, claim, null, 'it was not asked') : fact(peer, claim, true, 'INFO');
 }
 
 export function isMaster(peer: Peer): Fact {
-  const { name, answer } = peer;
+  const { name, response } = peer;
   const claim = `${name} is a master`;
-  const role = answer?.info.get('role');
+  const role = response?.info.get('role');
   return role === undefined
     ? fact(peer, claim, null, 'no answer')
     : fact(peer, claim, role === 'master', 'its INFO');
@@ -41,15 +41,15 @@ export function isMaster(peer: Peer): Fact {
 
 /** A refused login and a missing reply say nothing about the writes of other clients. */
 export function acceptsWrites(peer: Peer): Fact {
-  const { name, answer, problem, isAlive } = peer;
+  const { name, response, problem, isAlive } = peer;
   const claim = `${name} accepts writes`;
-  if (answer === null) {
+  if (response === null) {
     const isGone = !isAlive && problem?.isDropped !== true && problem?.isUnresolved !== true;
     return fact(peer, claim, isGone ? false : null, problem?.text ?? 'no answer');
   }
-  if (answer.info.get('role') !== 'master') return fact(peer, claim, false, 'its INFO shows a replica');
-  if (answer.write === null) return fact(peer, claim, null, 'no trial write was possible');
-  const { code } = answer.write;
+  if (response.info.get('role') !== 'master') return fact(peer, claim, false, 'its INFO shows a replica');
+  if (response.write === null) return fact(peer, claim, null, 'no trial write was possible');
+  const { code } = response.write;
   return fact(
     peer,
     claim,

@@ -1,6 +1,6 @@
 /** Facts about the connections between instances. Pure. */
 import { listedReplicas, numberIn, type Fields } from '../../../../client/reply-text.js';
-import { isSuspected } from '../../reading/questions.js';
+import { isSuspected } from '../../reading/instance-queries.js';
 import { fieldsFor, isPingRefused, isReached, OVERDUE_PING_MS, viewOf } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
 import { fact, type Fact } from './fact.js';
@@ -32,10 +32,10 @@ function isSilent(fields: Fields): boolean {
 /** Whether a node gets replies on the cluster bus of another one. */
 export function busLink(node: Peer, other: Peer): Fact {
   const claim = `${node.name} reaches the cluster bus of ${other.name}`;
-  const view = node.answer?.cluster;
+  const view = node.response?.cluster;
   const line = view?.nodes.get(other.id);
   if (!view || line === undefined) return fact(node, claim, null, 'it does not list that node');
-  if (isSuspected(line) || (view.unansweredMs.get(other.id) ?? 0) > OVERDUE_PING_MS)
+  if (isSuspected(line) || (view.pendingPingMs.get(other.id) ?? 0) > OVERDUE_PING_MS)
     return fact(node, claim, false, 'CLUSTER NODES');
   return fact(node, claim, line.isConnected ? true : null, 'CLUSTER NODES');
 }
@@ -43,13 +43,13 @@ export function busLink(node: Peer, other: Peer): Fact {
 /** Whether a master has a working replica that announces this address. */
 export function replicationLink(master: Server, { address, name, problem }: Peer): Fact {
   const claim = `${master.name} has ${name} as a working replica`;
-  const { answer } = master;
-  if (answer === null || answer.atMs < (problem?.sinceMs ?? 0))
+  const { response } = master;
+  if (response === null || response.atMs < (problem?.sinceMs ?? 0))
     return fact(master, claim, null, 'the master has not answered since');
-  const line = listedReplicas(answer.info).get(address);
+  const line = listedReplicas(response.info).get(address);
   // A replica confirms its position each second. One that hangs stays listed, and its lag grows.
   const silentSeconds =
-    problem?.kind === 'silent' ? (answer.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
+    problem?.kind === 'silent' ? (response.atMs - problem.sinceMs) / 1000 : DEAD_LINK_SECONDS;
   const isHeard = line?.get('state') === 'online' && (numberIn(line, 'lag') ?? Infinity) + 1 < silentSeconds;
   return fact(master, claim, isHeard, "the master's INFO");
 }

@@ -2,7 +2,7 @@
 import { addressIn } from '../../../../client/reply-text.js';
 import { fieldsFor, isPingRefused, isReached, unverifiedSentinels, viewOf } from '../sentinel-views.js';
 import { settingOf, type Group, type Peer, type Server } from '../topology.js';
-import { hasRefusedNobody, refusesPing } from '../writes.js';
+import { hasRefusedNobody, refusesPing } from '../write-availability.js';
 import { fact, type Fact } from './fact.js';
 
 /** A durable master refuses PING until it has enough replicas. Over slow links a sentinel learns late that this has ended. */
@@ -11,7 +11,7 @@ const MAX_ELECTION_MS = 30_000;
 /** Whether a server accepts the `masteruser` and `masterauth` of a replica. */
 export function replicaLogin(replica: Server, master: Server): Fact {
   const claim = `${master.name} accepts the masterauth of ${replica.name}`;
-  const [own, rights] = [replica, master].map(({ answer }) => answer?.checks.rights);
+  const [own, rights] = [replica, master].map(({ response }) => response?.checks.rights);
   const [user, password] = ['masteruser', 'masterauth'].map((name) => settingOf(replica, name));
   if (user === null || password === null) return fact(master, claim, null, 'the settings cannot be read');
   if (!rights?.users || !own) {
@@ -28,7 +28,7 @@ export function replicaLogin(replica: Server, master: Server): Fact {
 
 export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group, server: Server): Fact {
   const claim = `${server.name} accepts the login of ${sentinel.name}`;
-  const checks = sentinel.answer?.checks.own.get(name) ?? [];
+  const checks = sentinel.response?.checks.selfChecks.get(name) ?? [];
   const refusedReplicas = checks.filter(({ code }) => code === 'login-refused').map((check) => check.name);
   if (refusedReplicas.includes(server.address)) return fact(sentinel, claim, false, 'SENTINEL CKFAILOVER');
   const view = viewOf(sentinel, name);
@@ -46,7 +46,7 @@ export function sentinelLogin(sentinel: Peer, { name, master, replicas }: Group,
   const hasOtherReason =
     refusesPing(server) ||
     hasRefusedNobody(server) ||
-    (server.answer === null && server.problem?.kind !== 'denied');
+    (server.response === null && server.problem?.kind !== 'denied');
   return isPingRefused(fields, mayHaveLackedReplicas ? MAX_ELECTION_MS : undefined) && !hasOtherReason
     ? fact(sentinel, claim, false, 'the sentinel gets only errors for PING')
     : fact(sentinel, claim, null, 'the sentinel gets no reply that shows it');

@@ -1,24 +1,24 @@
 /** Findings from the instances' dry runs: risks of a failover, refused promotions, unwritable files, and what could not be checked. */
-import type { CheckResult } from '../../../../failover/checks.js';
+import type { CheckResult } from '../../../../failover/failover-checks.js';
 import { fileCheck } from '../election.js';
-import { orderCheck } from '../sentinel-election.js';
-import type { Shell } from '../advice/shell.js';
-import { advice, inWords, type Step } from '../advice/step.js';
+import { promotionCheck } from '../sentinel-election.js';
+import type { AdviceWriter } from '../advice/advice-writer.js';
+import { advice, withSentence, type Step } from '../advice/step.js';
 import { setAuthPass } from '../diagnoses/sentinel-logins.js';
-import { answers, fact } from '../facts/fact.js';
+import { responds, fact } from '../facts/fact.js';
 import { isVedette, type Group, type Peer } from '../topology.js';
 import { capitalized } from '../../../../base/text/format.js';
 import {
   addressesOf,
   allServers,
-  blame,
+  causedByInstance,
   effectsAt,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from './rule.js';
 
-export const EVIDENCE_RULES: readonly Rule[] = [risks, unchecked, refusedOrders, unwritableFiles];
+export const EVIDENCE_RULES: readonly Rule[] = [risks, unchecked, refusedPromotions, unwritableFiles];
 
 const RIGHTS_OF_THIS_PROGRAM = [
   '+info',
@@ -32,17 +32,23 @@ const RIGHTS_OF_THIS_PROGRAM = [
 ];
 const RIGHTS_OF_SENTINELS = ['+info', '+multi', '+exec', '+slaveof', '+config|rewrite', '+client|kill'];
 
-function* risks({ groups, shell }: Scene): Iterable<Observation> {
+function* risks({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const { text, members, fix, ...risk } of groups.flatMap((group) => group.risks)) {
     const reason = `${capitalized(text)}.`;
-    yield { ...risk, severity: 'at-risk', members: addressesOf(members), reason, commands: fix(shell) };
+    yield {
+      ...risk,
+      severity: 'at-risk',
+      members: addressesOf(members),
+      reason,
+      commands: fix(adviceWriter),
+    };
   }
 }
 
-function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
+function* unchecked({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const { text, members, isDecisive, isOutdated = false } of groups.flatMap((group) => group.doubts)) {
     if (!isDecisive) continue;
-    const problem = members.find((member) => member.answer === null)?.problem;
+    const problem = members.find((member) => member.response === null)?.problem;
     const cause =
       problem?.kind === 'denied'
         ? 'The login of this command is refused.'
@@ -58,56 +64,62 @@ function* unchecked({ groups, shell }: Scene): Iterable<Observation> {
       commands: isOutdated
         ? [advice('Check again.')]
         : members.map((member) =>
-            member.answer === null
-              ? shell.at(member, 'PING')
-              : inWords(
+            member.response === null
+              ? adviceWriter.at(member, 'PING')
+              : withSentence(
                   `Grant that user the permissions ${RIGHTS_OF_THIS_PROGRAM.join(' ')}.`,
-                  shell.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
+                  adviceWriter.at(member, 'ACL', 'SETUSER', 'YOUR_USER', RIGHTS_OF_THIS_PROGRAM),
                 ),
           ),
-      evidence: members.map(answers),
-      causedBy: members.map((member) => blame(member)),
+      evidence: members.map(responds),
+      causedBy: members.map((member) => causedByInstance(member)),
     };
   }
 }
 
 /** The commands that let the sentinels promote a replica that refuses their commands. */
-export function mendOrders(
+export function promotionFixes(
   { name, voters }: Group,
   replica: Group['replicas'][number],
-  shell: Shell,
+  adviceWriter: AdviceWriter,
 ): Step[] {
   return voters.flatMap((sentinel) => {
-    const check = orderCheck(sentinel, name, replica);
-    return check === null ? [] : mendOrder(check, sentinel, name, replica, shell);
+    const check = promotionCheck(sentinel, name, replica);
+    return check === null ? [] : promotionFix(check, sentinel, name, replica, adviceWriter);
   });
 }
 
-function mendOrder({ code }: CheckResult, sentinel: Peer, name: string, replica: Peer, shell: Shell): Step[] {
+function promotionFix(
+  { code }: CheckResult,
+  sentinel: Peer,
+  name: string,
+  replica: Peer,
+  adviceWriter: AdviceWriter,
+): Step[] {
   if (code === 'denied')
     return [
-      inWords(
+      withSentence(
         `At every server, grant the sentinels' user the permissions ${RIGHTS_OF_SENTINELS.join(' ')}.`,
-        shell.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS),
+        adviceWriter.change(replica, 'ACL', 'SETUSER', 'SENTINEL_USER', RIGHTS_OF_SENTINELS),
       ),
     ];
-  if (code === 'login-refused') return [setAuthPass(sentinel, name, shell)];
+  if (code === 'login-refused') return [setAuthPass(sentinel, name, adviceWriter)];
   if (code !== 'unknown-command') return [];
   const command = isVedette(sentinel) ? 'SLAVEOF' : 'COMMAND';
   return [
-    inWords(
+    withSentence(
       'Give each sentinel the new name with "sentinel rename-command", or remove the rename-command of the servers.',
-      shell.change(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME'),
+      adviceWriter.change(sentinel, 'SENTINEL', 'SET', name, 'rename-command', command, 'NEW_NAME'),
     ),
   ];
 }
 
-function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observation> {
+function* refusedPromotions({ readings, groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   if (readings.mode === 'cluster') return;
   for (const { name, voters, replicas, electors } of groups) {
     for (const sentinel of electors === 'sentinels' ? voters : []) {
       for (const replica of replicas) {
-        const check = orderCheck(sentinel, name, replica);
+        const check = promotionCheck(sentinel, name, replica);
         if (check === null || (check.code !== 'denied' && check.code !== 'unknown-command')) continue;
         const isUncertain = check.code === 'unknown-command' && !isVedette(sentinel);
         const condition = isUncertain
@@ -130,7 +142,7 @@ function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observatio
               check.reason,
             ),
           ],
-          commands: mendOrder(check, sentinel, name, replica, shell),
+          commands: promotionFix(check, sentinel, name, replica, adviceWriter),
           explains: isUncertain ? effectsAt([replica], 'unchecked') : undefined,
         };
       }
@@ -138,7 +150,7 @@ function* refusedOrders({ readings, groups, shell }: Scene): Iterable<Observatio
   }
 }
 
-function* unwritableFiles({ topology, groups, shell }: Scene): Iterable<Observation> {
+function* unwritableFiles({ topology, groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   const checked = [
     ...allServers(topology).map((node) => ({
       member: node as Peer,
@@ -158,7 +170,7 @@ function* unwritableFiles({ topology, groups, shell }: Scene): Iterable<Observat
       title: 'A voter cannot save its file',
       members: [member.address],
       reason: `It can neither vote nor change its role (${check.reason}). Repair its disk, or the permissions of that file and its directory.`,
-      commands: [shell.at(member, words)],
+      commands: [adviceWriter.at(member, words)],
     };
   }
 }

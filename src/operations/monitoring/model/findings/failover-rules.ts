@@ -1,37 +1,37 @@
 /** Findings about masters that are down, and about replicas that could not replace them. */
 import { isNumericAddress } from '../../../../base/platform/numeric-address.js';
-import { numberIn, partsOf } from '../../../../client/reply-text.js';
+import { numberIn, splitAddress } from '../../../../client/reply-text.js';
 import { capitalized, listed } from '../../../../base/text/format.js';
 import { isResponding } from '../../reading/reading.js';
 import { startOf } from '../advice/restarts.js';
-import { PASSWORD, type Shell } from '../advice/shell.js';
-import { advice, inWords, type Step } from '../advice/step.js';
+import { PASSWORD, type AdviceWriter } from '../advice/advice-writer.js';
+import { advice, withSentence, type Step } from '../advice/step.js';
 import { sentinelLogin } from '../facts/logins.js';
 import { canLogIn, fileProblem, linkCheck } from '../election.js';
 import { isGettingData } from '../replica-facts.js';
 import type { Candidate, Group, Peer, Server } from '../topology.js';
-import { demandsTooManyReplicas, hasFailedDisk, lacksReplicas } from '../writes.js';
+import { demandsTooManyReplicas, hasFailedDisk, lacksReplicas } from '../write-availability.js';
 import { isOverloaded, relieve } from './client-rules.js';
-import { mendOrders } from './evidence-rules.js';
-import { describeAbsence, describeDenial, RESUME } from './member-rules.js';
+import { promotionFixes } from './evidence-rules.js';
+import { describeAbsence, describeDenial, RESUME } from './instance-rules.js';
 import {
   allServers,
-  blame,
-  blameFaulty,
-  type Blame,
+  causedByInstance,
+  causedByFaulty,
+  type FindingRef,
   type Observation,
   type Rule,
-  type Scene,
+  type AssessmentContext,
 } from './rule.js';
 
-export const OUTAGE_RULES: readonly Rule[] = [noAnswer, silentSeeds, masterDown];
+export const OUTAGE_RULES: readonly Rule[] = [noResponse, silentSeeds, masterDown];
 export const FAILOVER_RULES: readonly Rule[] = [...OUTAGE_RULES, uncoveredSlots, noSuccessor, openSlots];
 
-function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> {
+function* noResponse({ readings, topology, adviceWriter }: AssessmentContext): Iterable<Observation> {
   const { seeds, byAddress, names, mode } = readings;
-  const hasSentinels = mode === 'sentinel' && !shell.isManaged;
+  const hasSentinels = mode === 'sentinel' && !adviceWriter.isManaged;
   const isSilent = hasSentinels
-    ? topology.sentinels.every(({ answer }) => answer === null)
+    ? topology.sentinels.every(({ response }) => response === null)
     : topology.sentinels.length === 0 && allServers(topology).length === 0;
   if (isSilent) {
     const problems = seeds.flatMap((seed) => byAddress.get(seed)?.problem ?? []);
@@ -40,7 +40,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       const problem = byAddress.get(seed)?.problem;
       return problem && (isResponding(problem) || problem.kind === 'unexpected') ? { seed, problem } : [];
     });
-    if (replying.length > 0 && !shell.isManaged) {
+    if (replying.length > 0 && !adviceWriter.isManaged) {
       // A seed that replies is running, so nothing shows an outage.
       for (const { seed, problem } of replying)
         yield {
@@ -57,7 +57,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
         };
       return;
     }
-    const isStopped = shell.isManaged && problems.every(({ kind }) => kind === 'refused');
+    const isStopped = adviceWriter.isManaged && problems.every(({ kind }) => kind === 'refused');
     const step = problems.some(({ speaksTls }) => speaksTls === true)
       ? 'Run this command with --tls.'
       : `Check the address, and start the ${subject} if it has stopped. If others are running, name one of those.`;
@@ -68,8 +68,8 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       members: seeds,
       reason: [...new Set(problems.map(describeAbsence))].join(' '),
       commands: isStopped
-        ? seeds.map((address) => shell.start({ address }, 'server'))
-        : seeds.map((address) => inWords(step, shell.at({ address }, 'PING'))),
+        ? seeds.map((address) => adviceWriter.start({ address }, 'server'))
+        : seeds.map((address) => withSentence(step, adviceWriter.at({ address }, 'PING'))),
       causedBy: isStopped || topology.sentinels.length > 0 ? [{ address: null, codes: ['member-down'] }] : [],
     };
     return;
@@ -78,7 +78,7 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
   if (topology.sentinels.length === 0 || (names.length > 0 && unknown.length === 0)) return;
   const [sentinel] = topology.sentinels;
   const others = [
-    ...new Set(topology.sentinels.flatMap(({ answer }) => answer?.masters.map(({ name }) => name) ?? [])),
+    ...new Set(topology.sentinels.flatMap(({ response }) => response?.masters.map(({ name }) => name) ?? [])),
   ];
   yield {
     code: 'no-answer',
@@ -93,23 +93,29 @@ function* noAnswer({ readings, topology, shell }: Scene): Iterable<Observation> 
       ...(others.length === 0
         ? []
         : [advice('Check --name first, because a master must have only one name.')]),
-      inWords(
+      withSentence(
         'Give each sentinel the address of the master, with SENTINEL MONITOR.',
-        shell.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM'),
+        adviceWriter.change(sentinel, 'SENTINEL', 'MONITOR', unknown[0] ?? 'NAME', 'HOST', 'PORT', 'QUORUM'),
       ),
     ],
   };
 }
 
 /** A given address that no other finding mentions. A host name may be that of an instance which is known to be down. */
-function* silentSeeds({ readings: { seeds, byAddress }, topology, shell }: Scene): Iterable<Observation> {
+function* silentSeeds({
+  readings: { seeds, byAddress },
+  topology,
+  adviceWriter,
+}: AssessmentContext): Iterable<Observation> {
   const known = [...allServers(topology), ...topology.sentinels];
-  if (shell.isManaged || known.length === 0) return;
-  const silent = known.filter(({ answer }) => answer === null).map(({ address }) => partsOf(address).port);
+  if (adviceWriter.isManaged || known.length === 0) return;
+  const silent = known
+    .filter(({ response }) => response === null)
+    .map(({ address }) => splitAddress(address).port);
   for (const seed of seeds) {
     const problem = byAddress.get(seed)?.problem;
     if (!problem || known.some(({ address }) => address === seed)) continue;
-    if (!isNumericAddress(partsOf(seed).host) && silent.includes(partsOf(seed).port)) continue;
+    if (!isNumericAddress(splitAddress(seed).host) && silent.includes(splitAddress(seed).port)) continue;
     yield {
       code: 'no-answer',
       severity: 'advice',
@@ -121,8 +127,8 @@ function* silentSeeds({ readings: { seeds, byAddress }, topology, shell }: Scene
   }
 }
 
-function* masterDown(scene: Scene): Iterable<Observation> {
-  const { groups, shell } = scene;
+function* masterDown(context: AssessmentContext): Iterable<Observation> {
+  const { groups, adviceWriter } = context;
   for (const group of groups) {
     const { master, replicas, verdict, cause } = group;
     if (cause === null) continue;
@@ -137,66 +143,69 @@ function* masterDown(scene: Scene): Iterable<Observation> {
         : describeAbsence(master.problem),
       evidence: [verdict.acceptsWrites],
       commands:
-        relieve(master, shell) ??
+        relieve(master, adviceWriter) ??
         (stopped.length > 0 && (!master.isAlive || lacksReplicas(master))
           ? stopped.map((server) =>
-              server.problem?.isReached === true && !shell.isManaged ? RESUME : startOf(server, scene),
+              server.problem?.isReached === true && !adviceWriter.isManaged
+                ? RESUME
+                : startOf(server, context),
             )
-          : unblock(master, replicas, shell)),
-      causedBy: blamesForOutage(group, scene),
+          : unblock(master, replicas, adviceWriter)),
+      causedBy: causesOfOutage(group, context),
     };
   }
 }
 
-function blamesForOutage(group: Group, { groups, topology }: Scene): Blame[] {
+function causesOfOutage(group: Group, { groups, topology }: AssessmentContext): FindingRef[] {
   const { master, replicas } = group;
   if (master.isAlive && lacksReplicas(master) && !demandsTooManyReplicas(master, replicas))
     return replicas
       .filter(({ isLinked, isAlive }) => isLinked !== true || !isAlive)
-      .map((each) => blame(each, 'broken-replication', 'passwords-differ'));
+      .map((each) => causedByInstance(each, 'broken-replication', 'passwords-differ'));
   // Room for more clients would not end an outage that is caused by memory.
-  if (master.answer?.write?.code === 'OOM' && isOverloaded(master)) return [];
-  if (blameFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail') return [blame(master)];
+  if (master.response?.write?.code === 'OOM' && isOverloaded(master)) return [];
+  if (causedByFaulty([master]).length > 0 || master.info.get('cluster_state') !== 'fail')
+    return [causedByInstance(master)];
   return topology.uncovered.length > 0
     ? [{ address: null, codes: ['uncovered-slots'] }]
-    : blameFaulty(groups.map((other) => other.master));
+    : causedByFaulty(groups.map((other) => other.master));
 }
 
 /** The commands for a master that runs, and that an operator's command may keep from writing. */
-function unblock(master: Server, replicas: readonly Server[], shell: Shell): Step[] {
+function unblock(master: Server, replicas: readonly Server[], adviceWriter: AdviceWriter): Step[] {
   if (demandsTooManyReplicas(master, replicas))
-    return shell.setNow(
+    return adviceWriter.setNow(
       master,
       'min-replicas-to-write',
       replicas.length - 1,
       'Add replicas, or lower it at every server',
     );
-  if (master.answer?.write?.code === 'TIMEOUT')
+  if (master.response?.write?.code === 'TIMEOUT')
     return [
       advice('Unless a switchover or a migration is running, end the pause:'),
-      shell.unblock(master, 'CLIENT', 'UNPAUSE'),
+      adviceWriter.unblock(master, 'CLIENT', 'UNPAUSE'),
     ];
-  if (master.answer?.write?.code === 'MISCONF') return repairDisk(master, shell);
-  return [shell.at(master, 'INFO')];
+  if (master.response?.write?.code === 'MISCONF') return repairDisk(master, adviceWriter);
+  return [adviceWriter.at(master, 'INFO')];
 }
 
-function repairDisk(server: Server, shell: Shell): Step[] {
+function repairDisk(server: Server, adviceWriter: AdviceWriter): Step[] {
   return [
     advice('Free space on its disk, or fix the permissions of its directory. Its log has the error.'),
-    shell.at(server, 'INFO', 'persistence'),
+    adviceWriter.at(server, 'INFO', 'persistence'),
   ];
 }
 
 /** A node that does not answer may have the keys of a slot. */
-function slotSteps({ topology, shell }: Scene): Step[] {
+function slotSteps({ topology, adviceWriter }: AssessmentContext): Step[] {
   const nodes = allServers(topology);
-  return shell.isManaged || nodes.every(({ answer }) => answer !== null)
-    ? shell.fixSlots(nodes[0])
+  return adviceWriter.isManaged || nodes.every(({ response }) => response !== null)
+    ? adviceWriter.fixSlots(nodes[0])
     : [advice('Bring back the nodes that do not answer, and check again.')];
 }
 
-function* uncoveredSlots(scene: Scene): Iterable<Observation> {
-  const { topology } = scene;
+function* uncoveredSlots(context: AssessmentContext): Iterable<Observation> {
+  const { topology } = context;
   if (topology.uncovered.length === 0) return;
   yield {
     code: 'uncovered-slots',
@@ -204,11 +213,11 @@ function* uncoveredSlots(scene: Scene): Iterable<Observation> {
     title: 'Some slots are not covered by any master',
     members: [],
     reason: `No node serves the slots ${listed(topology.uncovered)}.`,
-    commands: slotSteps(scene),
+    commands: slotSteps(context),
   };
 }
 
-function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation> {
+function* noSuccessor({ groups, topology, adviceWriter }: AssessmentContext): Iterable<Observation> {
   // A master of a cluster that was replaced belongs to no shard until it returns.
   const replaced = topology.spares.flatMap(({ server, role }) =>
     role === 'master' && (!server.isAlive || server.isSuspected) ? [server] : [],
@@ -220,8 +229,8 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
   const promoted = lacking.filter(({ master }) => (numberIn(master.info, 'second_repl_offset') ?? -1) >= 0);
   const successors = [lacking, promoted].find(({ length }) => length <= replaced.length) ?? [];
   for (const group of groups) {
-    const { master, replicas, replicaObstacle } = group;
-    if (replicaObstacle === null) continue;
+    const { master, replicas, replicaBlocker } = group;
+    if (replicaBlocker === null) continue;
     const common = { severity: 'at-risk', members: [master.address] } as const;
     if (replicas.length === 0) {
       const reason = 'No replica is connected or known, so none can take over.';
@@ -230,34 +239,34 @@ function* noSuccessor({ groups, topology, shell }: Scene): Iterable<Observation>
         code: 'no-replica',
         title: 'A master has no replica',
         reason,
-        commands: [shell.addReplica(master)],
-        causedBy: successors.includes(group) ? blameFaulty(replaced) : [],
+        commands: [adviceWriter.addReplica(master)],
+        causedBy: successors.includes(group) ? causedByFaulty(replaced) : [],
       };
       continue;
     }
-    const blames = replicas.flatMap((replica) => blamesForReplica(replica, group, shell));
-    const commands = replicas.flatMap((replica) => mendReplica(replica, group, shell));
+    const causeRefs = replicas.flatMap((replica) => causesForReplica(replica, group, adviceWriter));
+    const commands = replicas.flatMap((replica) => replicaFixes(replica, group, adviceWriter));
     yield {
       ...common,
       code: 'no-successor',
-      title: titleOfObstacle(replicas),
-      reason: `A failover would pass over ${replicaObstacle}.`,
-      commands: commands.length > 0 ? commands : [shell.addReplica(master)],
+      title: titleOfBlocker(replicas),
+      reason: `A failover would pass over ${replicaBlocker}.`,
+      commands: commands.length > 0 ? commands : [adviceWriter.addReplica(master)],
       causedBy:
-        blames.length > 0
-          ? blames
-          : blameFaulty([...(group.limits.membersOnly ? absent : replaced), ...absentVoters(group)]),
+        causeRefs.length > 0
+          ? causeRefs
+          : causedByFaulty([...(group.limits.membersOnly ? absent : replaced), ...absentVoters(group)]),
     };
   }
 }
 
-function titleOfObstacle(replicas: readonly Candidate[]): string {
-  const running = replicas.filter((replica) => replica.answer !== null && !isGettingData(replica));
+function titleOfBlocker(replicas: readonly Candidate[]): string {
+  const running = replicas.filter((replica) => replica.response !== null && !isGettingData(replica));
   const areAll = (test: (replica: Candidate) => boolean): boolean =>
     running.length > 0 && running.every(test);
   if (areAll(({ facts, info }) => facts.priority === 0 && !info.has('replica_dataset')))
     return 'The setting replica-priority 0 keeps the replicas from taking over';
-  return areAll(({ answer }) => answer?.cluster?.myself.flags.has('nofailover') === true)
+  return areAll(({ response }) => response?.cluster?.myself.flags.has('nofailover') === true)
     ? 'The setting cluster-replica-no-failover prevents a failover'
     : 'No replica can take over';
 }
@@ -268,56 +277,67 @@ function absentVoters({ voters, limits }: Group): Peer[] {
 }
 
 /** The findings that explain why a replica cannot take over. Empty if it is healthy, and only other instances keep it from taking over. */
-function blamesForReplica(replica: Candidate, group: Group, shell: Shell): Blame[] {
+function causesForReplica(replica: Candidate, group: Group, adviceWriter: AdviceWriter): FindingRef[] {
   const { master, voters } = group;
   // A replica that refuses the sentinels is suspected too, so this comes first.
   const refused = voters.filter((voter) => sentinelLogin(voter, group, replica).value === false);
   // The diagnosis is about the sentinels or about the replica.
   if (refused.length > 0 && replica.facts.priority !== 0)
     return [{ address: null, codes: ['passwords-differ'], setting: 'auth-pass' }];
-  if (isGettingData(replica)) return [blame(replica, 'broken-replication')];
-  if (blameFaulty([replica]).length > 0 || replica.facts.priority === 0) return [blame(replica)];
-  if (fileProblem(replica) !== null) return [blame(replica, 'unwritable-file')];
-  if (mendReplica(replica, group, shell).length === 0) return [];
-  if (!master.isAlive && replica.isLinked === false) return [blame(master)];
-  const ofLink = blame(replica, 'broken-replication', 'order-refused', 'passwords-differ', 'unwritable-file');
+  if (isGettingData(replica)) return [causedByInstance(replica, 'broken-replication')];
+  if (causedByFaulty([replica]).length > 0 || replica.facts.priority === 0)
+    return [causedByInstance(replica)];
+  if (fileProblem(replica) !== null) return [causedByInstance(replica, 'unwritable-file')];
+  if (replicaFixes(replica, group, adviceWriter).length === 0) return [];
+  if (!master.isAlive && replica.isLinked === false) return [causedByInstance(master)];
+  const ofLink = causedByInstance(
+    replica,
+    'broken-replication',
+    'order-refused',
+    'passwords-differ',
+    'unwritable-file',
+  );
   return [group.electors === 'sentinels' ? { ...ofLink, codes: [...ofLink.codes, 'disagreement'] } : ofLink];
 }
 
-function mendReplica(replica: Candidate, group: Group, shell: Shell): Step[] {
+function replicaFixes(replica: Candidate, group: Group, adviceWriter: AdviceWriter): Step[] {
   const { limits, master } = group;
   const { facts, info } = replica;
-  if (!replica.isAlive) return [shell.start(replica, 'server')];
-  if (hasFailedDisk(replica) && !shell.isManaged) return repairDisk(replica, shell);
+  if (!replica.isAlive) return [adviceWriter.start(replica, 'server')];
+  if (hasFailedDisk(replica) && !adviceWriter.isManaged) return repairDisk(replica, adviceWriter);
   // An unsynchronised replica needs its master. Without the master the operator can only give up the data.
-  if (facts.isUnsynchronised === true) return [shell.at(replica, 'INFO', 'replication')];
+  if (facts.isUnsynchronised === true) return [adviceWriter.at(replica, 'INFO', 'replication')];
   // A syncing replica, or one without the dataset, reports priority 0 whatever its setting is.
   if (isGettingData(replica) || info.has('replica_dataset'))
-    return [shell.at(replica, 'INFO', 'replication')];
+    return [adviceWriter.at(replica, 'INFO', 'replication')];
   // The promotion of a replica that lacks data would lose them.
-  const isBarred = facts.priority === 0 || replica.answer?.cluster?.myself.flags.has('nofailover') === true;
-  if (isBarred && facts.dataGeneration === 0) return [shell.at(replica, 'INFO', 'replication')];
-  if (facts.priority === 0) return [shell.set(replica, 'replica-priority', 100)];
-  if (replica.answer?.cluster?.myself.flags.has('nofailover')) {
-    return [shell.set(replica, 'cluster-replica-no-failover', 'no')];
+  const isBarred = facts.priority === 0 || replica.response?.cluster?.myself.flags.has('nofailover') === true;
+  if (isBarred && facts.dataGeneration === 0) return [adviceWriter.at(replica, 'INFO', 'replication')];
+  if (facts.priority === 0) return [adviceWriter.set(replica, 'replica-priority', 100)];
+  if (replica.response?.cluster?.myself.flags.has('nofailover')) {
+    return [adviceWriter.set(replica, 'cluster-replica-no-failover', 'no')];
   }
   if (limits.membersOnly && facts.durable === null) {
     return [
-      shell.set(replica, 'min-replicas-to-acknowledge', master.info.get('min_replicas_to_acknowledge') ?? 1),
+      adviceWriter.set(
+        replica,
+        'min-replicas-to-acknowledge',
+        master.info.get('min_replicas_to_acknowledge') ?? 1,
+      ),
     ];
   }
   if (limits.membersOnly && group.replicas.some((other) => other !== replica && !canLogIn(replica, other)))
-    return [shell.set(replica, 'masterauth', PASSWORD)];
+    return [adviceWriter.set(replica, 'masterauth', PASSWORD)];
   if (group.replicas.some((other) => other.isAlive && linkCheck(replica, other)?.code === 'no-answer'))
-    return [shell.at(replica, 'CONFIG', 'CKFAILOVER')];
-  const forOrders = mendOrders(group, replica, shell);
-  if (forOrders.length > 0) return forOrders;
-  return info.get('master_link_status') === 'up' ? [] : [shell.at(replica, 'INFO', 'replication')];
+    return [adviceWriter.at(replica, 'CONFIG', 'CKFAILOVER')];
+  const promotionSteps = promotionFixes(group, replica, adviceWriter);
+  if (promotionSteps.length > 0) return promotionSteps;
+  return info.get('master_link_status') === 'up' ? [] : [adviceWriter.at(replica, 'INFO', 'replication')];
 }
 
-function* openSlots(scene: Scene): Iterable<Observation> {
-  const open = allServers(scene.topology).flatMap(({ address, answer }) => {
-    const { migrating = [], importing = [] } = answer?.cluster?.myself ?? {};
+function* openSlots(context: AssessmentContext): Iterable<Observation> {
+  const open = allServers(context.topology).flatMap(({ address, response }) => {
+    const { migrating = [], importing = [] } = response?.cluster?.myself ?? {};
     return [...migrating, ...importing].map(([slot]) => ({ address, slot }));
   });
   if (open.length === 0) return;
@@ -327,6 +347,6 @@ function* openSlots(scene: Scene): Iterable<Observation> {
     title: 'A slot migration has left open slots',
     members: open.map(({ address }) => address),
     reason: `It has not finished for slot ${listed([...new Set(open.map(({ slot }) => String(slot)))])}. If it is still running, wait for it.`,
-    commands: slotSteps(scene),
+    commands: slotSteps(context),
   };
 }

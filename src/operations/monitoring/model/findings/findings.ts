@@ -4,11 +4,11 @@ import { incompleteRestore } from '../restore.js';
 import { FINDING_CODES, SEVERITIES, type Finding } from '../status.js';
 import { CERTIFICATE_RULES } from './certificate-rules.js';
 import { CLIENT_RULES } from './client-rules.js';
-import { differentClocks } from './different-clocks.js';
+import { differentClocks } from './clock-skew.js';
 import { differentData } from './different-data.js';
 import { EVIDENCE_RULES } from './evidence-rules.js';
 import { FAILOVER_RULES, OUTAGE_RULES } from './failover-rules.js';
-import { MEMBER_RULES } from './member-rules.js';
+import { INSTANCE_RULES } from './instance-rules.js';
 import { oldReleases } from './old-releases.js';
 import type { Observation, Rule } from './rule.js';
 import { SETTING_RULES } from './setting-rules.js';
@@ -23,7 +23,7 @@ export const COMMON_RULES: readonly Rule[] = [
   ...VOTER_RULES,
   ...CLIENT_RULES,
   differentClocks,
-  ...MEMBER_RULES,
+  ...INSTANCE_RULES,
   ...CERTIFICATE_RULES,
   ...SETTING_RULES,
   smallDisks,
@@ -39,7 +39,7 @@ export const STANDALONE_RULES: readonly Rule[] = [
   withoutSentinels,
   ...OUTAGE_RULES,
   ...CLIENT_RULES,
-  ...MEMBER_RULES,
+  ...INSTANCE_RULES,
   ...CERTIFICATE_RULES,
   smallDisks,
   failedMigration,

@@ -3,16 +3,16 @@ import type { Readings } from '../../reading/reading.js';
 import type { Finding, FindingCode } from '../status.js';
 import type { Group, Peer, Server, Topology } from '../topology.js';
 import type { Judgement } from '../verdict.js';
-import { takesClients } from '../writes.js';
-import type { Shell } from '../advice/shell.js';
+import { acceptsClients } from '../write-availability.js';
+import type { AdviceWriter } from '../advice/advice-writer.js';
 import type { Step } from '../advice/step.js';
 import type { Fact } from '../facts/fact.js';
 
-export interface Scene {
+export interface AssessmentContext {
   readonly readings: Readings;
   readonly topology: Topology;
   readonly groups: readonly (Group & Judgement)[];
-  readonly shell: Shell;
+  readonly adviceWriter: AdviceWriter;
 }
 
 /** A finding as a rule produces it. */
@@ -21,16 +21,16 @@ export interface Observation extends Omit<Finding, 'commands'> {
   /** The setting that the finding is about. */
   readonly setting?: string;
   /** The finding is only a consequence of others, if each of these references matches one. */
-  readonly causedBy?: readonly Blame[];
+  readonly causedBy?: readonly FindingRef[];
   /** For a diagnosis: the findings that follow from it. */
-  readonly explains?: readonly Blame[];
+  readonly explains?: readonly FindingRef[];
   readonly evidence?: readonly Fact[];
   /** Further addresses at which references match this finding. */
   readonly concerns?: readonly string[];
 }
 
 /** A reference to the findings that have one of these codes and concern one instance. */
-export interface Blame {
+export interface FindingRef {
   /** The instance's address; null for any instance. */
   readonly address: string | null;
   readonly codes: readonly FindingCode[];
@@ -38,7 +38,9 @@ export interface Blame {
 }
 
 /** Findings with the same title and reason are shown as one, so these two name no instance where that is possible. */
-export type Rule<Subject extends Scene = Scene> = (scene: Subject) => Iterable<Observation>;
+export type Rule<Subject extends AssessmentContext = AssessmentContext> = (
+  context: Subject,
+) => Iterable<Observation>;
 
 export function serversOf({ master, replicas }: Group): Server[] {
   return [master, ...replicas];
@@ -53,7 +55,7 @@ export function addressesOf(members: readonly { readonly address: string }[]): s
 }
 
 /** Refers to the findings that explain the state of an instance, and to those with the further codes. */
-export function blame(member: Peer, ...further: readonly FindingCode[]): Blame {
+export function causedByInstance(member: Peer, ...further: readonly FindingCode[]): FindingRef {
   return { address: member.address, codes: ['member-trouble', ...faultsOf(member), ...further] };
 }
 
@@ -61,12 +63,12 @@ export function blame(member: Peer, ...further: readonly FindingCode[]): Blame {
 export function effectsAt(
   instances: readonly { readonly address: string }[],
   ...codes: readonly FindingCode[]
-): Blame[] {
+): FindingRef[] {
   return instances.map(({ address }) => ({ address, codes }));
 }
 
 /** Refers to the findings which say that a failover of this group would fail, or could not be checked. */
-export function failoverEffects(group: Group): Blame[] {
+export function failoverEffects(group: Group): FindingRef[] {
   return effectsAt(
     [...serversOf(group), ...group.voters],
     'no-quorum',
@@ -77,14 +79,15 @@ export function failoverEffects(group: Group): Blame[] {
 }
 
 /** Refers to the findings about those instances that do not work, whatever their settings are. */
-export function blameFaulty(members: readonly Peer[]): Blame[] {
-  return members.filter((member) => faultsOf(member).length > 0).map((member) => blame(member));
+export function causedByFaulty(members: readonly Peer[]): FindingRef[] {
+  return members.filter((member) => faultsOf(member).length > 0).map((member) => causedByInstance(member));
 }
 
-function faultsOf({ isAlive, isSuspected, problem, answer }: Peer): FindingCode[] {
+function faultsOf({ isAlive, isSuspected, problem, response }: Peer): FindingCode[] {
   if (!isAlive) return ['member-down', 'left-over-sentinels', 'unreachable-address'];
   if (problem?.kind === 'denied') return ['no-access'];
-  if (problem?.kind === 'full' || (answer !== null && !takesClients(answer))) return ['too-many-clients'];
+  if (problem?.kind === 'full' || (response !== null && !acceptsClients(response)))
+    return ['too-many-clients'];
   if (problem?.kind === 'busy' || problem?.isReached === true) return ['overloaded', 'stalled-command'];
   return problem !== null || isSuspected ? ['unreachable-address', 'passwords-differ'] : [];
 }

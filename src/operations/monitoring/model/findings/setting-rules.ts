@@ -1,11 +1,18 @@
 /** Findings about settings: those that differ between instances, and those that make a failure worse. */
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { formatBytes, formatDuration } from '../../../../base/text/format.js';
-import { advice, inWords, type Step } from '../advice/step.js';
+import { advice, withSentence, type Step } from '../advice/step.js';
 import { failsOverOnRefusal, isGuarded } from '../guards.js';
 import { viewOf } from '../sentinel-views.js';
-import { commonest, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
-import { addressesOf, allServers, serversOf, type Observation, type Rule, type Scene } from './rule.js';
+import { mostCommon, isVedette, numberSetting, settingOf, type Peer } from '../topology.js';
+import {
+  addressesOf,
+  allServers,
+  serversOf,
+  type Observation,
+  type Rule,
+  type AssessmentContext,
+} from './rule.js';
 
 export const SETTING_RULES: readonly Rule[] = [settingsDiffer, noPersistence, unsyncedWrites, smallBacklog];
 
@@ -34,7 +41,7 @@ const SENTINEL_SETTINGS = {
  */
 const SAFE_VALUES: Readonly<Record<string, (values: readonly string[]) => string | null>> = {
   maxmemory: (values) => (values.includes('0') ? '0' : String(maxOf(values.map(Number)))),
-  'maxmemory-policy': (values) => (commonest(values) === 'noeviction' ? 'noeviction' : null),
+  'maxmemory-policy': (values) => (mostCommon(values) === 'noeviction' ? 'noeviction' : null),
   appendonly: () => 'yes',
   'data-loss-guards': () => 'yes',
   'min-replicas-to-write': () => null,
@@ -42,7 +49,7 @@ const SAFE_VALUES: Readonly<Record<string, (values: readonly string[]) => string
   'cluster-require-full-coverage': () => null,
   // `databases` cannot change while the server runs.
   databases: () => null,
-  quorum: (values) => (Number(commonest(values)) <= values.length ? commonest(values)! : null),
+  quorum: (values) => (Number(mostCommon(values)) <= values.length ? mostCommon(values)! : null),
 };
 const KEEP_CHANGE = advice('CONFIG SET lasts until a restart, so change the configuration files too.');
 
@@ -53,19 +60,29 @@ const MIN_ABSENCE_MS = 10_000;
 /**
  * Whether a group is being upgraded. Members give their servers the values of their release, so finishing the upgrade ends a difference.
  */
-function isBeingUpgraded(topology: Scene['topology']): boolean {
-  const releases = allServers(topology).flatMap(({ answer }) => answer?.info.get('vedette_version') ?? []);
+function isBeingUpgraded(topology: AssessmentContext['topology']): boolean {
+  const releases = allServers(topology).flatMap(
+    ({ response }) => response?.info.get('vedette_version') ?? [],
+  );
   return new Set(releases).size > 1;
 }
 
-function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable<Observation> {
-  if (shell.isManaged && isBeingUpgraded(topology)) return;
+function* settingsDiffer({
+  readings,
+  topology,
+  groups,
+  adviceWriter,
+}: AssessmentContext): Iterable<Observation> {
+  if (adviceWriter.isManaged && isBeingUpgraded(topology)) return;
   const ofServers = (servers: readonly Peer[], name: string) =>
     differing(
       servers,
       name,
       (server) => settingOf(server, name),
-      (server, value) => [...(shell.isManaged ? [] : [KEEP_CHANGE]), shell.set(server, name, value)],
+      (server, value) => [
+        ...(adviceWriter.isManaged ? [] : [KEEP_CHANGE]),
+        adviceWriter.set(server, name, value),
+      ],
     );
   for (const group of groups) {
     for (const name of GROUP_SETTINGS) yield* ofServers(serversOf(group), name);
@@ -77,7 +94,7 @@ function* settingsDiffer({ readings, topology, groups, shell }: Scene): Iterable
         return fields === undefined ? null : (fields.get(name) ?? (isVedette(sentinel) ? unshown : null));
       };
       yield* differing(group.voters, name, valueOf, (sentinel, value) => [
-        shell.change(sentinel, 'SENTINEL', 'SET', group.name, name, value),
+        adviceWriter.change(sentinel, 'SENTINEL', 'SET', group.name, name, value),
       ]);
     }
   }
@@ -93,8 +110,8 @@ function* differing(
 ): Iterable<Observation> {
   const values = members.flatMap((member) => valueOf(member) ?? []);
   if (new Set(values).size < 2) return;
-  const safe = name in SAFE_VALUES ? SAFE_VALUES[name](values) : commonest(values)!;
-  const usual = safe ?? commonest(values)!;
+  const safe = name in SAFE_VALUES ? SAFE_VALUES[name](values) : mostCommon(values)!;
+  const usual = safe ?? mostCommon(values)!;
   for (const member of members) {
     const value = valueOf(member);
     if (value === null || value === usual) continue;
@@ -107,21 +124,21 @@ function* differing(
       reason: `It is "${value}" there and "${usual}" elsewhere, so the behavior can change with a failover.`,
       commands:
         safe === null
-          ? [inWords(`Decide which ${name} is right, and set that everywhere.`, steps.at(-1)!)]
+          ? [withSentence(`Decide which ${name} is right, and set that everywhere.`, steps.at(-1)!)]
           : steps,
       setting: name,
     };
   }
 }
 
-function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
+function* noPersistence({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const { master, replicas, limits } = group;
     const isVolatile = settingOf(master, 'save') === '' && settingOf(master, 'appendonly') === 'no';
     if (!isVolatile || limits.membersOnly) continue;
     const guard = 'data-loss-guards';
     const isOff = (server: Peer): boolean => settingOf(server, guard) === 'no';
-    const unguarded = replicas.filter((replica) => replica.answer !== null && !isGuarded(replica));
+    const unguarded = replicas.filter((replica) => replica.response !== null && !isGuarded(replica));
     const canGuard = failsOverOnRefusal(group) && unguarded.every(isOff);
     if (canGuard && unguarded.length === 0) continue;
     yield {
@@ -135,8 +152,8 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
         ...(canGuard
           ? serversOf(group)
               .filter(isOff)
-              .map((server) => shell.set(server, guard, 'yes'))
-          : [shell.set(master, 'appendonly', 'yes')]),
+              .map((server) => adviceWriter.set(server, guard, 'yes'))
+          : [adviceWriter.set(master, 'appendonly', 'yes')]),
       ],
     };
   }
@@ -146,8 +163,8 @@ function* noPersistence({ groups, shell }: Scene): Iterable<Observation> {
 const SYNC_SETTINGS = { appendfsync: 'always', 'no-appendfsync-on-rewrite': 'no' };
 
 /** A stock `redis.conf` in `--config` weakens the members' default unnoticed. A group that evicts keys is a cache. */
-function* unsyncedWrites({ topology, groups, shell }: Scene): Iterable<Observation> {
-  if (!shell.isManaged || isBeingUpgraded(topology)) return;
+function* unsyncedWrites({ topology, groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
+  if (!adviceWriter.isManaged || isBeingUpgraded(topology)) return;
   const servers = groups
     .filter(({ master }) => settingOf(master, 'maxmemory-policy') === 'noeviction')
     .flatMap(serversOf);
@@ -161,7 +178,10 @@ function* unsyncedWrites({ topology, groups, shell }: Scene): Iterable<Observati
       members: addressesOf(unsynced),
       reason: `With ${name} ${settingOf(unsynced[0], name)}, a power failure of several members can lose acknowledged writes, and the group may then wait for all of them.`,
       commands: [
-        inWords(`Unless the data are a cache, set ${name} to ${safe}.`, shell.set(unsynced[0], name, safe)),
+        withSentence(
+          `Unless the data are a cache, set ${name} to ${safe}.`,
+          adviceWriter.set(unsynced[0], name, safe),
+        ),
       ],
     };
   }
@@ -173,10 +193,10 @@ function backlogBytesOf(server: Peer): number {
   return Math.max(numberSetting(server, 'repl-backlog-size') ?? Infinity, onDisk ?? 0);
 }
 
-function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
+function* smallBacklog({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const absenceMs = Math.max(group.takesMs, MIN_ABSENCE_MS);
-    const writtenBytes = ((group.master.answer?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;
+    const writtenBytes = ((group.master.response?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;
     const neededBytes = Math.max(writtenBytes, MEGABYTE);
     const small = serversOf(group).filter((server) => backlogBytesOf(server) < neededBytes);
     if (small.length === 0 || group.replicas.length === 0) continue;
@@ -195,11 +215,11 @@ function* smallBacklog({ groups, shell }: Scene): Iterable<Observation> {
       commands: small.map((server) =>
         // The backlog counts against maxmemory, so a larger one could evict keys.
         (numberSetting(server, 'maxmemory') ?? 0) > 0
-          ? inWords(
+          ? withSentence(
               `If maxmemory has room for it, set repl-backlog-size to ${megabytes}mb.`,
-              shell.set(server, 'repl-backlog-size', `${megabytes}mb`),
+              adviceWriter.set(server, 'repl-backlog-size', `${megabytes}mb`),
             )
-          : shell.set(server, 'repl-backlog-size', `${megabytes}mb`),
+          : adviceWriter.set(server, 'repl-backlog-size', `${megabytes}mb`),
       ),
     };
   }

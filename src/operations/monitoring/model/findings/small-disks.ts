@@ -6,10 +6,10 @@ import { advice } from '../advice/step.js';
 
 export const smallDisks: Rule = function* ({ groups }) {
   for (const group of groups) {
-    for (const { address, answer } of serversOf(group)) {
-      const info = answer?.info;
+    for (const { address, response } of serversOf(group)) {
+      const info = response?.info;
       const freeBytes = numberIn(info, 'aof_disk_free_bytes');
-      const neededBytes = neededBytesOf(info, group.master.answer?.info);
+      const neededBytes = neededBytesOf(info, group.master.response?.info);
       if (freeBytes === null || freeBytes >= neededBytes) continue;
       yield {
         code: 'small-disk',

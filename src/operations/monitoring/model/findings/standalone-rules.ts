@@ -2,7 +2,7 @@
 import { enumerated } from '../../../../base/text/format.js';
 import { addressIn } from '../../../../client/reply-text.js';
 import { advice } from '../advice/step.js';
-import { productOf } from '../members.js';
+import { productOf } from '../instance-rows.js';
 import { electsByItself, type Server } from '../topology.js';
 import type { Observation, Rule } from './rule.js';
 
@@ -12,13 +12,13 @@ export const withoutSentinels: Rule = function* ({ groups, topology }) {
     ...topology.spares.map((spare) => spare.server),
   ]) {
     const common = { code: 'no-sentinels', severity: 'at-risk', members: [server.address] } as const;
-    if (server.answer !== null) yield { ...common, ...describe(server) };
+    if (server.response !== null) yield { ...common, ...describe(server) };
   }
 };
 
 function describe(server: Server): Pick<Observation, 'title' | 'reason' | 'commands'> {
-  const { name, info, answer } = server;
-  const subscribers = answer?.checks.rights?.subscribers ?? null;
+  const { name, info, response } = server;
+  const subscribers = response?.checks.rights?.subscribers ?? null;
   const hosts = [...new Set(subscribers?.map(({ host }) => host))];
   if (hosts.length > 0)
     return {

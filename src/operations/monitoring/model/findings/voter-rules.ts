@@ -1,16 +1,22 @@
 /** Findings about the voters: the sentinels of a master, or the masters of a cluster. */
 import { maxOf } from '../../../../base/platform/arrays.js';
 import { counted, enumerated } from '../../../../base/text/format.js';
-import { numberIn, partsOf } from '../../../../client/reply-text.js';
+import { numberIn, splitAddress } from '../../../../client/reply-text.js';
 import { majorityOf } from '../../../../failover/vote-count.js';
 import { startOf } from '../advice/restarts.js';
-import { advice, inWords, type Step } from '../advice/step.js';
+import { advice, withSentence, type Step } from '../advice/step.js';
 import { mayMissOthers } from '../diagnoses/sentinel-files.js';
 import { whyNodeIsAbsent } from '../cluster-election.js';
 import { whyNoVote } from '../sentinel-election.js';
 import { viewOf } from '../sentinel-views.js';
 import { machineOf, type Group, type Peer } from '../topology.js';
-import { addressesOf, blame, type Observation, type Rule, type Scene } from './rule.js';
+import {
+  addressesOf,
+  causedByInstance,
+  type Observation,
+  type Rule,
+  type AssessmentContext,
+} from './rule.js';
 
 export const VOTER_RULES: readonly Rule[] = [noQuorum, leftOverSentinels, evenVoters, oneHost];
 
@@ -21,14 +27,14 @@ const FIND_OTHERS = advice(
 
 const LOWER_QUORUM = advice('Start further sentinels, or lower the quorum:');
 
-function* noQuorum(scene: Scene): Iterable<Observation> {
-  for (const group of scene.groups) {
+function* noQuorum(context: AssessmentContext): Iterable<Observation> {
+  for (const group of context.groups) {
     const { known, working, needed } = group.votes;
     if (working >= needed || group.electors === 'servers') continue;
     const { absent, causes, commands } = (
-      scene.readings.mode === 'sentinel' ? absentSentinels : absentMasters
-    )(group, scene);
-    const isTooSmall = needed > known - Number(scene.readings.mode === 'cluster');
+      context.readings.mode === 'sentinel' ? absentSentinels : absentMasters
+    )(group, context);
+    const isTooSmall = needed > known - Number(context.readings.mode === 'cluster');
     // A sentinel that has just started does not know the others until they speak.
     const lack =
       needed > known
@@ -43,16 +49,16 @@ function* noQuorum(scene: Scene): Iterable<Observation> {
       reason: `A failover needs ${counted(needed, 'vote')}${lack}. ${causes}`.trimEnd(),
       commands:
         isTooSmall && !commands.includes(LOWER_QUORUM)
-          ? [...commands, scene.shell.addVoter(group.voters)]
+          ? [...commands, context.adviceWriter.addVoter(group.voters)]
           : commands,
       causedBy: isTooSmall
         ? []
-        : absent.map((voter) => blame(voter, 'unwritable-file', 'left-over-sentinels')),
+        : absent.map((voter) => causedByInstance(voter, 'unwritable-file', 'left-over-sentinels')),
     };
   }
 }
 
-function titleOfLack({ electors, votes }: Scene['groups'][number], isTooSmall: boolean): string {
+function titleOfLack({ electors, votes }: AssessmentContext['groups'][number], isTooSmall: boolean): string {
   if (electors === 'sentinels')
     return isTooSmall
       ? 'The quorum is higher than the number of known sentinels'
@@ -68,26 +74,26 @@ interface Absence {
   readonly commands: readonly Step[];
 }
 
-function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence {
+function absentSentinels(group: AssessmentContext['groups'][number], context: AssessmentContext): Absence {
   const { name, master, voters, votes } = group;
-  const { shell } = scene;
+  const { adviceWriter } = context;
   const whyAbsent = (voter: Peer): string | null =>
     whyNoVote(voter, name) ?? (voter.isSuspected ? 'is unreachable from the others' : null);
   const absent = voters.filter((voter) => whyAbsent(voter) !== null);
-  const { host, port } = partsOf(master.address);
+  const { host, port } = splitAddress(master.address);
   const quorum = majorityOf(votes.known);
   const fix = (voter: Peer): Step => {
-    if (!voter.isAlive) return shell.start(voter, 'sentinel');
-    if (viewOf(voter, name) !== undefined) return shell.at(voter, 'SENTINEL', 'CKQUORUM', name);
+    if (!voter.isAlive) return adviceWriter.start(voter, 'sentinel');
+    if (viewOf(voter, name) !== undefined) return adviceWriter.at(voter, 'SENTINEL', 'CKQUORUM', name);
     // Only the operator knows the new sentinel's auth-pass and timeouts.
-    return inWords(
+    return withSentence(
       `If ${voter.name} should vote, let it monitor ${name} with the settings of the others.`,
-      shell.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum),
+      adviceWriter.change(voter, 'SENTINEL', 'MONITOR', name, host, port, quorum),
     );
   };
   const demanding = voters.filter((voter) => quorumAt(voter, name) > votes.known);
   // Sentinels that miss each other would each fail over on their own with a lower quorum.
-  const keepsQuorum = mayMissOthers(group, scene);
+  const keepsQuorum = mayMissOthers(group, context);
   return {
     absent,
     causes:
@@ -96,15 +102,15 @@ function absentSentinels(group: Scene['groups'][number], scene: Scene): Absence 
       ...absent.map(fix),
       ...demanding.flatMap((voter) =>
         keepsQuorum
-          ? [FIND_OTHERS, shell.at(voter, 'SENTINEL', 'SENTINELS', name)]
-          : [LOWER_QUORUM, shell.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)],
+          ? [FIND_OTHERS, adviceWriter.at(voter, 'SENTINEL', 'SENTINELS', name)]
+          : [LOWER_QUORUM, adviceWriter.change(voter, 'SENTINEL', 'SET', name, 'quorum', quorum)],
       ),
     ],
   };
 }
 
-function absentMasters({ voters }: Group, scene: Scene): Absence {
-  const { shell } = scene;
+function absentMasters({ voters }: Group, context: AssessmentContext): Absence {
+  const { adviceWriter } = context;
   const absent = voters.filter((voter) => whyNodeIsAbsent(voter) !== null);
   return {
     absent,
@@ -115,7 +121,7 @@ function absentMasters({ voters }: Group, scene: Scene): Absence {
         : [`${enumerated(absent.map((voter) => `${voter.name} ${whyNodeIsAbsent(voter)}`))}.`]),
     ].join(' '),
     commands: absent.map((voter) =>
-      voter.isAlive ? shell.at(voter, 'CLUSTER', 'LINKS') : startOf(voter, scene),
+      voter.isAlive ? adviceWriter.at(voter, 'CLUSTER', 'LINKS') : startOf(voter, context),
     ),
   };
 }
@@ -134,12 +140,12 @@ export function leftOverIn({ name, voters }: Group): Peer[] {
   const isSurplus = voters.length > Math.max(2 * quorum - 1, MIN_VOTERS);
   return voters.filter((voter) =>
     voter.isAlive
-      ? voter.answer !== null && viewOf(voter, name) === undefined
+      ? voter.response !== null && viewOf(voter, name) === undefined
       : isSurplus || voter.problem?.kind === 'unexpected',
   );
 }
 
-function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
+function* leftOverSentinels({ groups, adviceWriter }: AssessmentContext): Iterable<Observation> {
   for (const group of groups) {
     const leftOver = leftOverIn(group);
     if (leftOver.length === 0) continue;
@@ -152,13 +158,13 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
       reason: `They are down or no longer monitor ${group.name}, and sentinels never forget each other.`,
       commands: [
         ...leftOver.flatMap((sentinel) =>
-          sentinel.problem?.kind === 'refused' ? shell.start(sentinel, 'sentinel') : [],
+          sentinel.problem?.kind === 'refused' ? adviceWriter.start(sentinel, 'sentinel') : [],
         ),
         // A reset also forgets the replicas, and only a working master names them again.
         ...(group.verdict.acceptsWrites.value === true && !group.master.isSuspected
           ? [
               advice('If they are gone for good, reset the other sentinels, one every 30 seconds:'),
-              ...monitoring.map((sentinel) => shell.change(sentinel, 'SENTINEL', 'RESET', group.name)),
+              ...monitoring.map((sentinel) => adviceWriter.change(sentinel, 'SENTINEL', 'RESET', group.name)),
             ]
           : []),
       ],
@@ -167,15 +173,15 @@ function* leftOverSentinels({ groups, shell }: Scene): Iterable<Observation> {
 }
 
 /** The groups whose voters are checked. The first shard of a cluster stands for all. */
-function electorates({ groups, readings }: Scene): readonly Group[] {
+function electorates({ groups, readings }: AssessmentContext): readonly Group[] {
   return readings.mode === 'cluster' ? groups.slice(0, 1) : groups;
 }
 
-function* evenVoters(scene: Scene): Iterable<Observation> {
-  for (const group of electorates(scene)) {
+function* evenVoters(context: AssessmentContext): Iterable<Observation> {
+  for (const group of electorates(context)) {
     const count = group.voters.length - leftOverIn(group).length;
     // The members keep three voters in a shard that elects by itself.
-    if (count % 2 === 1 || (scene.readings.mode === 'cluster' && group.electors === 'servers')) continue;
+    if (count % 2 === 1 || (context.readings.mode === 'cluster' && group.electors === 'servers')) continue;
     yield {
       code: 'even-voters',
       severity: 'advice',
@@ -183,14 +189,14 @@ function* evenVoters(scene: Scene): Iterable<Observation> {
       members: [],
       concerns: [group.master.address],
       reason: `${count} voters survive no more failures than ${count - 1}, and two halves have no majority.`,
-      commands: [scene.shell.addVoter(group.voters)],
+      commands: [context.adviceWriter.addVoter(group.voters)],
     };
   }
 }
 
-function* oneHost(scene: Scene): Iterable<Observation> {
-  for (const group of electorates(scene)) {
-    const voters = scene.shell.isManaged && group.electors !== 'masters' ? 'members' : 'voters';
+function* oneHost(context: AssessmentContext): Iterable<Observation> {
+  for (const group of electorates(context)) {
+    const voters = context.adviceWriter.isManaged && group.electors !== 'masters' ? 'members' : 'voters';
     const hosts = new Set(group.voters.map(machineOf));
     if (hosts.size > 1) continue;
     yield {
@@ -200,7 +206,7 @@ function* oneHost(scene: Scene): Iterable<Observation> {
       members: [],
       concerns: [group.master.address],
       reason: 'If that host fails, no failover happens.',
-      commands: [advice(`Run ${voters} on three hosts.`, scene.shell.addVoter(group.voters).line)],
+      commands: [advice(`Run ${voters} on three hosts.`, context.adviceWriter.addVoter(group.voters).line)],
     };
   }
 }

@@ -1,12 +1,15 @@
 import { expect, test } from 'vitest';
-import { blockingLines, type Signs } from '../../../../../src/apps/topologies/imported/blocking-lines.js';
+import {
+  blockingLines,
+  type FailureEvidence,
+} from '../../../../../src/apps/topologies/imported/blocking-lines.js';
 
 const linesOf = (file: string, text: string) =>
-  text.split('; ').map((line, index) => ({ words: line.split(' '), place: `${file} ${index + 1}` }));
+  text.split('; ').map((line, index) => ({ args: line.split(' '), location: `${file} ${index + 1}` }));
 const denied = (username: string, reason: string, object = 'AUTH') =>
   ({ denials: [{ role: 'server', username, reason, object }] }) as const;
 
-test.each<[string, string, Partial<Signs>, string[]]>([
+test.each<[string, string, Partial<FailureEvidence>, string[]]>([
   ['requirepass a; masterauth b', 'sentinel auth-pass m a', denied('default', 'auth'), ['server 2']],
   ['requirepass a; masterauth a', 'sentinel auth-pass m b', denied('default', 'auth'), ['sentinel 1']],
   ['user copy on >a +ping; masteruser copy', '', denied('copy', 'command', 'psync'), ['server 1']],

@@ -11,7 +11,7 @@ function parse(...args: string[]): ClusterCommandLine {
 
 describe('a subcommand', () => {
   test('the words of a subcommand end at the next option', () => {
-    const { subcommand, words, options } = parse(
+    const { subcommand, subcommandArgs, options } = parse(
       '--cluster',
       'create',
       'a:1',
@@ -19,7 +19,7 @@ describe('a subcommand', () => {
       '--cluster-replicas',
       '1',
     );
-    expect({ subcommand, words, replicas: options.replicas }).toEqual({
+    expect({ subcommand, words: subcommandArgs, replicas: options.replicas }).toEqual({
       subcommand: 'create',
       words: ['a:1', 'b:2'],
       replicas: 1,
@@ -37,10 +37,9 @@ describe('a subcommand', () => {
   });
 
   test('a subcommand may stand between other options', () => {
-    expect(parse('-a', 'secret', '--cluster', 'check', 'a', '1', '--no-auth-warning').words).toEqual([
-      'a',
-      '1',
-    ]);
+    expect(parse('-a', 'secret', '--cluster', 'check', 'a', '1', '--no-auth-warning').subcommandArgs).toEqual(
+      ['a', '1'],
+    );
   });
 
   test('words of a subcommand in two places are refused', () => {
@@ -69,7 +68,7 @@ describe('options', () => {
       '--cluster-simulate',
     );
     expect(line.options).toMatchObject({ weights: ['x=1.5', 'y=0'], simulates: true });
-    expect(line.words).toEqual(['a:1']);
+    expect(line.subcommandArgs).toEqual(['a:1']);
   });
 
   test.each([[['--cluster-slots']], [['--cluster-nonsense', '1']], [['--cluster']]])(

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { downloadRdb } from '../../../../../src/apps/vedette-cli/cluster/rdb-download.js';
 import type { Credentials } from '../../../../../src/client/credentials.js';
 import { createNodePlatform } from '../../../../../src/base/platform/node/index.js';
-import type { PayloadFrame } from '../../../../../src/base/resp/payload-framing.js';
+import type { PayloadFrame } from '../../../../../src/base/resp/snapshot-framing.js';
 import { ScriptedNetwork, type ScriptedConnection } from '../../../client/scripted-network.js';
 
 const { disk, timers, processes, random } = createNodePlatform();

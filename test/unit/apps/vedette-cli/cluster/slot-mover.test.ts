@@ -8,7 +8,7 @@ import { ReplyError, type Reply } from '../../../../../src/client/reply.js';
 import { NodeReplyError } from '../../../../../src/apps/vedette-cli/cluster/errors.js';
 import type { MovingNode, SlotMove } from '../../../../../src/apps/vedette-cli/cluster/key-transfer.js';
 import type { MoveProgress } from '../../../../../src/apps/vedette-cli/cluster/move-progress.js';
-import type { Words } from '../../../../../src/apps/vedette-cli/cluster/node.js';
+import type { CommandArgs } from '../../../../../src/apps/vedette-cli/cluster/node.js';
 import { Report } from '../../../../../src/apps/vedette-cli/cluster/report.js';
 import { MoveFailed, SlotMover } from '../../../../../src/apps/vedette-cli/cluster/slot-mover.js';
 import { SlotSet } from '../../../../../src/cluster/view/slots.js';
@@ -102,7 +102,7 @@ class FakeNode implements MovingNode {
     return this.run(`KEYS ${slot}`, () => this.keysOf(slot).slice(0, limit));
   }
 
-  ask(...words: Words): Promise<Reply> {
+  request(...words: CommandArgs): Promise<Reply> {
     const args = words.flat();
     const target = this.world.nodes[Number(args[2]) - 1]!;
     const keys = args.slice(args.indexOf('KEYS') + 1);

@@ -1,6 +1,10 @@
 /** The modes that read every key: sizes, accesses, and keys that disappear in the meantime. */
 import { describe, expect, test } from 'vitest';
-import { humanBytes, percentage, twoDecimals } from '../../../../../src/apps/vedette-cli/modes/figures.js';
+import {
+  humanBytes,
+  percentage,
+  twoDecimals,
+} from '../../../../../src/apps/vedette-cli/modes/number-format.js';
 import { HotKeyRanking } from '../../../../../src/apps/vedette-cli/modes/hot-keys.js';
 import { ModeWorld } from './mode-world.js';
 

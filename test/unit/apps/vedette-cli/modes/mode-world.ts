@@ -20,13 +20,13 @@ export class ModeWorld {
   constructor(
     private readonly answer: Answer,
     {
-      isForPerson = false,
+      isHumanReadable = false,
       input = '',
       ...options
-    }: WorldOptions & { isForPerson?: boolean; input?: string } = {},
+    }: WorldOptions & { isHumanReadable?: boolean; input?: string } = {},
   ) {
     this.world = new VirtualWorld({ latency: 0, ...options });
-    this.terminal = new ScriptedTerminal(false, isForPerson, input);
+    this.terminal = new ScriptedTerminal(false, isHumanReadable, input);
     this.cli = this.world.createProcess('cli');
     this.machine = this.world.createProcess('server');
     this.server = new ScriptedProgram(this.machine, SERVER_PORT, answer);

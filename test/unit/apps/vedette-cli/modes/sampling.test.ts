@@ -27,14 +27,14 @@ describe('--latency', () => {
   });
 
   test('--latency updates the same line on a terminal', async () => {
-    const world = new ModeWorld(pong, { isForPerson: true }).start('--latency');
+    const world = new ModeWorld(pong, { isHumanReadable: true }).start('--latency');
     await world.pass(35);
     const line = (count: number): string => `\x1b[0G\x1b[2Kmin: 0, max: 0, avg: 0.00 (${count} samples)`;
     expect(world.terminal.output.startsWith(line(1) + line(2) + line(3))).toBe(true);
   });
 
   test('--latency-history starts a new measurement after each period', async () => {
-    const world = new ModeWorld(pong, { isForPerson: true }).start('--latency-history', '-i', '0.1');
+    const world = new ModeWorld(pong, { isHumanReadable: true }).start('--latency-history', '-i', '0.1');
     await world.pass(250);
     const ranges = world.lines;
     expect(ranges).toHaveLength(3);
@@ -43,7 +43,7 @@ describe('--latency', () => {
   });
 
   test('--latency reconnects after the loss of the server and shows the number of attempts', async () => {
-    const world = new ModeWorld(pong, { isForPerson: true }).start('--latency');
+    const world = new ModeWorld(pong, { isHumanReadable: true }).start('--latency');
     await world.pass(30);
     world.killServer();
     await world.pass(2500);
@@ -58,7 +58,7 @@ describe('--latency', () => {
 
 describe('--latency-dist', () => {
   test('--latency-dist prints a legend and a line of 31 buckets every second, coloured by their share', async () => {
-    const world = new ModeWorld(pong, { latency: 2, isForPerson: true }).start('--latency-dist');
+    const world = new ModeWorld(pong, { latency: 2, isHumanReadable: true }).start('--latency-dist');
     await world.pass(2200);
     const [rule] = world.lines;
     expect(rule).toBe('-'.repeat(45));
@@ -79,7 +79,7 @@ describe('--latency-dist', () => {
   });
 
   test('--latency-dist uses greys with --mono', async () => {
-    const world = new ModeWorld(pong, { latency: 2, isForPerson: true }).start(
+    const world = new ModeWorld(pong, { latency: 2, isHumanReadable: true }).start(
       '--latency-dist',
       '--mono',
       '-i',

@@ -7,7 +7,7 @@ import { createNodePlatform } from '../../../../../src/base/platform/node/index.
 import type { Platform } from '../../../../../src/base/platform/platform.js';
 import { budgetOf } from '../../../../../src/apps/vedette/compare/budget.js';
 import { findEngines } from '../../../../../src/apps/vedette/compare/engines.js';
-import { identityOf } from '../../../../../src/apps/vedette/compare/figures.js';
+import { identityOf } from '../../../../../src/apps/vedette/compare/column-statistics.js';
 import { parseResults, resultsFileOf } from '../../../../../src/apps/vedette/compare/results-file.js';
 import { scorecardOf } from '../../../../../src/apps/vedette/compare/verdict/scorecard.js';
 import type { EngineName } from '../../../../../src/apps/vedette/option-values.js';

@@ -6,9 +6,9 @@ import { ScriptedTerminal } from '../../../../support/scripted-terminal.js';
 
 describe('the line', () => {
   const expectedMs = [20_000, 10_000, 20_000, 10_000];
-  const first = { expectedMs, done: 0, doneMs: 0, doing: 'trial 1' };
+  const first = { expectedMs, done: 0, doneMs: 0, description: 'trial 1' };
   /** The first part took 50 % longer than expected. */
-  const second = { expectedMs, done: 1, doneMs: 30_000, doing: 'trial 2' };
+  const second = { expectedMs, done: 1, doneMs: 30_000, description: 'trial 2' };
 
   test('shows the expected duration from the start', () => {
     expect(progressLine({ ...first, currentMs: 0 })).toBe(

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { budgetOf, totalOf } from '../../../../../src/apps/vedette/compare/budget.js';
 import { settingsOf, type CompareFlags } from '../../../../../src/apps/vedette/compare/command.js';
-import { identityOf, nameOfColumn } from '../../../../../src/apps/vedette/compare/figures.js';
+import { identityOf, nameOfColumn } from '../../../../../src/apps/vedette/compare/column-statistics.js';
 import {
   columnsOf,
   STANDARD_FAULTS,

@@ -1,24 +1,24 @@
 /** Which writes count as acknowledged, and which reads as stale. */
 import { expect, test } from 'vitest';
 import { VirtualWorld } from '../../../../../src/base/platform/virtual/index.js';
-import { measureFullSpeed } from '../../../../../src/apps/vedette/compare/workload/full-speed.js';
+import { measurePeakThroughput } from '../../../../../src/apps/vedette/compare/workload/peak-throughput.js';
 import {
   runsOf,
   valueOf,
   Workload,
-  type Answer,
+  type CommandResult,
   type WorkloadClient,
 } from '../../../../../src/apps/vedette/compare/workload/workload.js';
 
 type Command = readonly [string, string, ...string[]];
 
 /** A client of a server that the test plays. */
-function clientOf(answer: (args: Command) => Answer): WorkloadClient {
+function clientOf(answer: (args: Command) => CommandResult): WorkloadClient {
   return { command: (args, callback) => callback(answer(args)), close: () => undefined };
 }
 
 /** Runs a workload of a hundred operations a second for two seconds. */
-function run(answer: (args: Command) => Answer): Workload {
+function run(answer: (args: Command) => CommandResult): Workload {
   const world = new VirtualWorld({ seed: 1 });
   const workload = new Workload(world.createProcess('workload'), [clientOf(answer)], 100, () => 0);
   workload.start();
@@ -27,7 +27,7 @@ function run(answer: (args: Command) => Answer): Workload {
   return workload;
 }
 
-function reply(value: unknown): Answer {
+function reply(value: unknown): CommandResult {
   return { kind: 'reply', server: 'a', value };
 }
 
@@ -87,12 +87,12 @@ test('the full speed counts the acknowledged writes of one second', async () => 
   let count = 0;
   const client: WorkloadClient = {
     command: (_, callback) => {
-      const answer: Answer = ++count % 3 === 0 ? { kind: 'error', error: 'UNCONFIRMED' } : reply(7);
+      const answer: CommandResult = ++count % 3 === 0 ? { kind: 'error', error: 'UNCONFIRMED' } : reply(7);
       process.timers.after(10, () => callback(answer));
     },
     close: () => undefined,
   };
-  const speed = measureFullSpeed(process, [client]);
+  const speed = measurePeakThroughput(process, [client]);
   world.advance(3000);
   // Ten writes are under way. Three of them take 40 ms, because the client waits 10 ms after an error, and two get OK.
   expect(await speed).toBeGreaterThan(450);

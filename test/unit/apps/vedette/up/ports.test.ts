@@ -90,7 +90,7 @@ test.each([
 ])(
   'with the range %j, free ports and those %i above them are outside of it',
   async (range, distance, end) => {
-    const ports = await new ReservedPorts(machine(range)).take(200, distance);
+    const ports = await new ReservedPorts(machine(range)).reserve(200, distance);
     expect(Math.max(...ports)).toBeLessThan(end);
   },
 );

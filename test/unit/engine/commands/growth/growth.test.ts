@@ -13,7 +13,7 @@ import { Stage } from './stage.js';
 
 const FACTOR = 10;
 /** Ten times the job may take this many times the work, because sorting takes n log n. A quadratic command takes up to 100. */
-const MOST_GROWTH = 17;
+const MAX_GROWTH = 17;
 /** Less work than this is that of timers and buffers, which do not follow the size. */
 const NOISE_UNITS = 5000;
 
@@ -100,13 +100,13 @@ function judge(
   shape: Shape,
 ): { problems: string[]; isError: boolean } {
   const isProduct = PRODUCTS[command.fullName]?.includes(shape) === true;
-  const mostGrowth = isProduct ? MOST_GROWTH * FACTOR : MOST_GROWTH;
+  const mostGrowth = isProduct ? MAX_GROWTH * FACTOR : MAX_GROWTH;
   const runAt = (factor: number) =>
     run(command, form, dataset, SHAPES[shape](isProduct ? factor / FACTOR : factor));
   const isTooMuch = (before: number, after: number): boolean => after > (before + NOISE_UNITS) * mostGrowth;
-  build.work.mostWeakKeys = 0;
+  build.work.maxWeakKeys = 0;
   const [small, large] = [runAt(1), runAt(FACTOR)];
-  const problems = build.work.mostWeakKeys > 2 ? ['a Map or Set has keys that V8 hashes weakly'] : [];
+  const problems = build.work.maxWeakKeys > 2 ? ['a Map or Set has keys that V8 hashes weakly'] : [];
   if (isTooMuch(small.units, large.units)) {
     // A value may change its form between two sizes, which is one step in its cost. Quadratic growth goes on.
     const { units } = runAt(FACTOR * FACTOR);

@@ -519,7 +519,7 @@ describe('loading', () => {
 
   it('a base whose functions cannot be loaded is refused', () => {
     const server = start();
-    server.persistence.snapshots.takeFunctions(['#!lua name=lib\n']);
+    server.persistence.snapshots.installFunctions(['#!lua name=lib\n']);
     server.rewrite();
     server.process.kill();
     const next = new LoggedServer(world);

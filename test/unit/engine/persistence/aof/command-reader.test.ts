@@ -36,10 +36,10 @@ describe('the reader of an append-only file', () => {
       let items = 0;
       for (let at = 0; at < file.length; at += blockBytes) {
         reader.feed(file.subarray(at, at + blockBytes));
-        for (let start = reader.wholeBytes; reader.next() === 'command'; start = reader.wholeBytes)
+        for (let start = reader.completeBytes; reader.next() === 'command'; start = reader.completeBytes)
           if (++items % 3 === 0) expect(reader.checksumAt(start)).toBe(extendChecksum(0, file, 0, start));
       }
-      expect([items, reader.wholeChecksum]).toEqual([60, extendChecksum(0, file)]);
+      expect([items, reader.completeChecksum]).toEqual([60, extendChecksum(0, file)]);
     },
   );
 
@@ -61,7 +61,7 @@ describe('the reader of an append-only file', () => {
           found.push(...readAll(reader));
         }
         expect(found).toEqual(['#TS:1', ...commands]);
-        expect(reader.wholeBytes).toBe(whole.length);
+        expect(reader.completeBytes).toBe(whole.length);
         expect(reader.isInsideItem).toBe(false);
       }),
     );
@@ -74,7 +74,7 @@ describe('the reader of an append-only file', () => {
       const reader = new CommandReader();
       reader.feed(whole.subarray(0, length));
       expect(readAll(reader)).toEqual([['SET', 'a', '1']]);
-      expect(reader.wholeBytes).toBe(first.length);
+      expect(reader.completeBytes).toBe(first.length);
       expect(reader.isInsideItem).toBe(true);
     }
   });
@@ -112,7 +112,7 @@ describe('the reader of an append-only file', () => {
     fc.assert(
       fc.property(junk, (parts) => {
         const { reader } = read(parts.join(''));
-        expect(reader.wholeBytes).toBeLessThanOrEqual(parts.join('').length);
+        expect(reader.completeBytes).toBeLessThanOrEqual(parts.join('').length);
       }),
     );
   });

@@ -1,7 +1,7 @@
 /** A single server with `aof-checksum`, and vedette-check-aof on its files. The time is virtual. */
 import { expect, test } from 'vitest';
 import { SimulatedWorld } from '../../../../simulator/world/simulated-world.js';
-import { CheckFailed, LogCheck, type CheckOptions } from '../../../../../src/operations/check/check-log.js';
+import { CheckFailed, AofCheck, type CheckOptions } from '../../../../../src/operations/check/check-aof.js';
 
 const FILES = '/a/appendonlydir/appendonly.aof';
 const INCREMENT = `${FILES}.1.incr.aof`;
@@ -43,7 +43,7 @@ class Single extends SimulatedWorld {
   /** Whether the checker accepts the log. */
   async check(options: Partial<CheckOptions> = {}): Promise<boolean> {
     const console = { print: () => undefined, confirm: () => Promise.resolve(true) };
-    const ending = new LogCheck(this.tool, { fix: false, toTimestamp: null, ...options }, console)
+    const ending = new AofCheck(this.tool, { fix: false, toTimestamp: null, ...options }, console)
       .check(`${FILES}.manifest`)
       .then(
         () => true,

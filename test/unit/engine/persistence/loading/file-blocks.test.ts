@@ -7,10 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createNodePlatform } from '../../../../../src/base/platform/node/index.js';
 import { allocateBlock, freeBlock, useRegions } from '../../../../../src/data/keyspace/store/blocks.js';
 import { Regions } from '../../../../../src/data/keyspace/store/regions.js';
-import {
-  FileBlocks,
-  LARGEST_BLOCK_BYTES,
-} from '../../../../../src/engine/persistence/loading/file-blocks.js';
+import { FileBlocks, MAX_BLOCK_BYTES } from '../../../../../src/engine/persistence/loading/file-blocks.js';
 
 const MEGABYTE = 1024 * 1024;
 
@@ -43,8 +40,8 @@ function next(blocks: FileBlocks): Promise<Buffer> {
 }
 
 test.each([
-  [6 * MEGABYTE, LARGEST_BLOCK_BYTES],
-  [6 * MEGABYTE + 1, LARGEST_BLOCK_BYTES],
+  [6 * MEGABYTE, MAX_BLOCK_BYTES],
+  [6 * MEGABYTE + 1, MAX_BLOCK_BYTES],
   [6 * MEGABYTE, 100_000],
 ])(
   'a file of %i bytes arrives in blocks of at most %i while the dataset uses free memory',
@@ -65,7 +62,7 @@ test.each([
 );
 
 test('a load that stops keeps its memory until the read in progress has ended', async () => {
-  const blocks = await open(Buffer.alloc(6 * MEGABYTE), LARGEST_BLOCK_BYTES);
+  const blocks = await open(Buffer.alloc(6 * MEGABYTE), MAX_BLOCK_BYTES);
   while (regions.usedBytes < 2 * MEGABYTE) await next(blocks);
   blocks.close();
   expect(regions.usedBytes).toBe(2 * MEGABYTE);

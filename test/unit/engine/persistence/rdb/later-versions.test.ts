@@ -1,6 +1,6 @@
 /** Formats after those of Redis 8.8 and Valkey 9.1. The bytes are made by hand, as hash/template-loaders.ts describes them. */
 import { describe, expect, it } from 'vitest';
-import { rewritten } from '../../../../../src/operations/backup/rewriting.js';
+import { rewritten } from '../../../../../src/operations/backup/snapshot-rewriting.js';
 import { Persistence } from '../../../../../src/engine/persistence/persistence.js';
 import { withFooter } from '../../../../../src/engine/persistence/rdb/dump-payload.js';
 import { RdbOutput } from '../../../../../src/data/rdb/output.js';

@@ -151,5 +151,5 @@ export function valueOf(plain: Exclude<Plain, { type: 'stream' }>, limits?: Enco
 }
 
 export function payloadOf(value: Value, options: DumpOptions): Buffer {
-  return new DumpEncoder(options).whole(value);
+  return new DumpEncoder(options).complete(value);
 }

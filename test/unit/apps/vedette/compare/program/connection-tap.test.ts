@@ -66,7 +66,7 @@ test('a write is not acknowledged if the server dies before the reply to its mar
   const { send, reply, tap, outcomes, traffic } = connection();
   send(encoded('SET a 1'));
   expect(reply('+OK\r\n')).toBe('');
-  expect(tap.unanswered()).toEqual([{ server: 'server', command: 'SET', sentMs: 0, isOperation: true }]);
+  expect(tap.pendingCommands()).toEqual([{ server: 'server', command: 'SET', sentMs: 0, isOperation: true }]);
   tap.close();
   expect(outcomes()).toEqual(['write NO_REPLY']);
   expect(traffic.writes[0].mayBeLost).toBe(false);

@@ -1,0 +1,218 @@
+/** Starts the topology of a trial, and gives it one interface for Sentinel, Cluster and `vedette serve`. */
+import { formatAddress, type HostAndPort } from '../../../../client/address.js';
+import { LocalObserver } from '../../../../operations/monitoring/live/local-observer.js';
+import { keySlot } from '../../../../base/resp/key-slot.js';
+import type { Platform } from '../../../../base/platform/platform.js';
+import { slotRanges } from '../../../topologies/cluster/cluster-formation.js';
+import { startClusterTopology } from '../../../topologies/cluster/cluster-topology.js';
+import { LinkFaults } from '../../../topologies/control/link-faults.js';
+import { NodeRoles } from '../../../topologies/control/node-roles.js';
+import type { Roles } from '../../../topologies/control/roles.js';
+import { SentinelRoles } from '../../../topologies/control/sentinel-roles.js';
+import { Timeline } from '../../../topologies/control/timeline.js';
+import { TopologyControl } from '../../../topologies/control/topology-control.js';
+import { connectingFrom, type FaultNetwork } from '../../../topologies/fault-network.js';
+import { lastValue } from '../../../topologies/imported/access.js';
+import type { ImportedConfiguration } from '../../../topologies/imported/imported-configuration.js';
+import {
+  importedSentinelSettings,
+  importedServerSettings,
+  sentinelCountFor,
+} from '../../../topologies/imported/topology-settings.js';
+import type { Member } from '../../../topologies/member.js';
+import { startSentinelTopology } from '../../../topologies/sentinel-topology.js';
+import { repeatEngine, type Topology, type TopologySettings } from '../../../topologies/topology.js';
+import {
+  clusterVariables,
+  commonVariables,
+  sentinelVariables,
+  urlOf,
+  withoutInherited,
+  type Variables,
+} from '../../topology-variables.js';
+import { waitUntil } from '../../../topologies/wait.js';
+import { demonstrateServe, memberConfiguration } from '../../up/up-serve.js';
+import { timeoutMsOf, topologyOf, type Column, type CompareSettings } from '../settings.js';
+import { configurationOf } from './configuration.js';
+import { HARNESS_SIDE } from './faults.js';
+
+/** The components that differ between the kinds of topologies. */
+interface StartedComponents {
+  readonly topology: Topology;
+  readonly roles: Roles;
+  readonly observer: LocalObserver;
+  /** The master of each shard at the start. */
+  readonly masters: readonly Member[];
+  readonly proxy: HostAndPort | null;
+  /** Null in a cluster. */
+  readonly sentinels: { readonly addresses: readonly HostAndPort[]; readonly masterName: string } | null;
+  /** The addresses of the members, for the user's commands. */
+  readonly addresses: Variables;
+  /** Resolves when all members run, agree and are in sync. @throws LabError NOT_READY */
+  waitReady(limitMs: number): Promise<void>;
+}
+
+export interface TrialTopology extends StartedComponents {
+  readonly control: TopologyControl;
+  /** The index of the shard that has a key. */
+  shardOf(key: string): number;
+  /** The environment variables for a command of the user. @param proxy the proxy address to give to the command */
+  variables(master: Member, proxy?: HostAndPort | null): Variables;
+}
+
+type Settings = Pick<
+  CompareSettings,
+  'downAfterMs' | 'nodeTimeoutMs' | 'overridesTimeouts' | 'hasTls' | 'hasGuards' | 'masterName' | 'program'
+>;
+type Site = Pick<TopologySettings, 'directory'> & { readonly network?: FaultNetwork };
+
+const SERVERS = 3;
+
+export async function startTrialTopology(
+  platform: Platform,
+  column: Column,
+  settings: Settings,
+  site: Site = {},
+): Promise<TrialTopology> {
+  const { network } = site;
+  const machine = { ...platform, network: networkOf(platform, network, HARNESS_SIDE) };
+  const imported = configurationOf(column, settings);
+  const start = column.variant === 'served' ? startServeGroup : startConfigured;
+  const started = await start(machine, column, settings, site, imported);
+  const { topology, roles, masters } = started;
+  const ranges = slotRanges(masters.length);
+  return {
+    ...started,
+    control: new TopologyControl(platform, {
+      topology,
+      roles,
+      timeline: new Timeline(() => platform.clock.nowMs()),
+      links: network === undefined ? 'This trial has no relays' : new LinkFaults(network),
+    }),
+    shardOf: (key) => {
+      const slot = keySlot(key);
+      return ranges.findIndex(([, last]) => slot <= last);
+    },
+    variables: ({ announced }, proxy = started.proxy) => ({
+      ...withoutInherited(platform.processes.environment),
+      ...(column.variant === 'proxied' ? commonVariables(topology) : started.addresses),
+      ...(column.mode === 'sentinel' && proxy === null
+        ? {
+            VEDETTE_MASTER: formatAddress(announced),
+            VEDETTE_MASTER_HOST: announced.host,
+            VEDETTE_MASTER_PORT: String(announced.port),
+          }
+        : {}),
+      ...(proxy === null ? {} : { VEDETTE_PROXY: formatAddress(proxy) }),
+      // The guarded variant reports its plain mode, because guards do not change how a program connects.
+      VEDETTE_TOPOLOGY: column.variant === 'guarded' ? column.mode : topologyOf(column),
+      REDIS_URL: urlOf(formatAddress(proxy ?? announced), topology.password, topology.tls !== null),
+    }),
+  };
+}
+
+/** The network as a process on that side of a partition sees it. */
+export function networkOf(
+  platform: Platform,
+  network: FaultNetwork | undefined,
+  side: string,
+): Platform['network'] {
+  return network === undefined
+    ? platform.network
+    : connectingFrom(platform.network, network.hostOfClients(side));
+}
+
+async function startConfigured(
+  platform: Platform,
+  { mode, engine, durability, electionDelay, variant }: Column,
+  settings: Settings,
+  site: Site,
+  imported: ImportedConfiguration | null,
+): Promise<StartedComponents> {
+  const engines = repeatEngine(engine.engine, SERVERS);
+  const timeoutMs = timeoutMsOf(settings, mode);
+  // At Ctrl-C this process first reports the results and then stops the members itself.
+  const common = {
+    ownSessions: true,
+    isDurable: durability === 'durable',
+    isFast: variant === 'early' || variant === 'proxied',
+    hasTls: settings.hasTls,
+    hasGuards: variant === 'guarded' || settings.hasGuards === true,
+    ...importedServerSettings(imported, electionDelay === 'fast' ? ['cluster-election-delay fast'] : []),
+    ...(variant === 'proxied' ? { proxyPort: 0 } : {}),
+    ...site,
+  };
+  if (mode === 'sentinel') {
+    const topology = await startSentinelTopology(platform, {
+      ...common,
+      servers: engines,
+      sentinels: repeatEngine(engine.engine, sentinelCountFor(imported)),
+      masterName: settings.masterName,
+      ...importedSentinelSettings(imported),
+      downAfterMs: timeoutMs,
+    });
+    return {
+      topology,
+      roles: new SentinelRoles(topology),
+      observer: new LocalObserver(platform, topology),
+      masters: [topology.firstMaster],
+      proxy: topology.proxy?.address ?? null,
+      sentinels: { addresses: topology.sentinelAddresses, masterName: topology.masterName },
+      addresses: sentinelVariables(topology),
+      waitReady: (limitMs) => topology.waitReady(limitMs),
+    };
+  }
+  // A master that needs a replica for its writes needs one after a failover too. Both modes are compared with the same number of servers.
+  const needsReplica = ['min-replicas-to-write', 'min-replicas-to-acknowledge'].some(
+    (name) => Number(lastValue(imported?.serverLines ?? [], name)) > 0,
+  );
+  const replicas = durability === null && !needsReplica ? engines : [...engines, ...engines];
+  const topology = await startClusterTopology(platform, {
+    ...common,
+    masters: engines,
+    replicas,
+    nodeTimeoutMs: timeoutMs,
+  });
+  return {
+    topology,
+    roles: new NodeRoles(topology),
+    observer: new LocalObserver(platform, topology),
+    masters: topology.firstMasters,
+    proxy: topology.proxy?.address ?? null,
+    sentinels: null,
+    addresses: clusterVariables(topology),
+    waitReady: (limitMs) => topology.waitReady(limitMs),
+  };
+}
+
+async function startServeGroup(
+  platform: Platform,
+  _column: Column,
+  { overridesTimeouts, downAfterMs }: Settings,
+  { network, directory }: Site,
+  imported: ImportedConfiguration | null,
+): Promise<StartedComponents> {
+  const { managed: _, ...configured } = memberConfiguration(imported);
+  const served = await demonstrateServe(
+    platform,
+    { ...configured, directory, ...(overridesTimeouts ? { downAfterMs } : {}) },
+    { port: 0, mayMove: false },
+    { newNetwork: () => (network === undefined ? {} : { network }) },
+  );
+  const { topology, roles, observer } = served;
+  return {
+    topology,
+    roles,
+    observer,
+    masters: [served.firstMaster],
+    proxy: served.proxy!.address,
+    sentinels: { addresses: served.sentinelAddresses, masterName: topology.masterName },
+    addresses: served.environment(),
+    waitReady: (limitMs) => waitUntil(platform, limitMs, () => roles.convergenceProblem()),
+  };
+}
+
+/** The member's address, as clients name it in outcomes. */
+export function serverName(member: Member): string {
+  return formatAddress(member.announced);
+}

@@ -1,0 +1,152 @@
+/** Three members of `vedette serve` on neighbouring ports of this machine, and a proxy that no fault hits. */
+import { formatAddress, type HostAndPort } from '../../../client/address.js';
+import type { Platform } from '../../../base/platform/platform.js';
+import { shardedLayoutOf } from '../../../member/model/layout.js';
+import {
+  addressOf,
+  parseMemberName,
+  requiredPorts,
+  type MemberName,
+} from '../../../member/model/member-list.js';
+import { linesWith } from '../../topologies/configuration.js';
+import { LabError } from '../../topologies/errors.js';
+import { SOURCE_ADDRESS_VARIABLE } from '../../topologies/fault-network.js';
+import { CONFIGURATION_FILE, Member } from '../../topologies/member.js';
+import { executablePath } from '../../topologies/programs.js';
+import type { TopologyProxy } from '../../topologies/topology-proxy.js';
+import { HOST, Topology, type TopologySettings } from '../../topologies/topology.js';
+import { waitUntil } from '../../topologies/wait.js';
+import { noteTextsOf } from '../../../member/model/report.js';
+import { MemberClient } from '../serve/member-client.js';
+import { withoutInherited } from '../topology-variables.js';
+import { ShardServers } from './shard-servers.js';
+import { startServeGroupProxy } from './serve-group-proxy.js';
+
+export const MEMBER_COUNT = 3;
+const SHOWN_LOG_LINES = 5;
+
+export interface ServeGroupSettings extends Pick<
+  TopologySettings,
+  'directory' | 'startTimeoutMs' | 'network' | 'access' | 'sources'
+> {
+  /** The first member's port for clients. The proxy has the one below. */
+  readonly port: number;
+  readonly downAfterMs?: number;
+  readonly shardCount?: number;
+  /** The lines of each member's `--config`. */
+  readonly directives?: readonly string[];
+}
+
+/** All ports of the members and the proxy. @throws ServeError */
+export function serveGroupPorts(port: number, shardCount?: number): number[] {
+  return [port - 1, ...namesFrom(port).flatMap((name) => requiredPorts(name, shardCount))];
+}
+
+export function namesFrom(port: number, host = HOST): MemberName[] {
+  return Array.from({ length: MEMBER_COUNT }, (_, index) =>
+    parseMemberName(formatAddress({ host, port: port + index })),
+  );
+}
+
+export class ServeGroupTopology extends Topology {
+  readonly masterName = 'mymaster';
+  readonly names: readonly MemberName[];
+  /** Each member has the address of its server, by which failover events and the dashboard name it. */
+  readonly members: readonly Member[];
+  /** A client for the members that no link fault affects. */
+  readonly access: MemberClient;
+  proxy: TopologyProxy | null = null;
+  /** Null without shards. */
+  shardServers: ShardServers | null = null;
+
+  constructor(
+    platform: Platform,
+    private readonly settings: ServeGroupSettings,
+  ) {
+    super(platform, { ownSessions: true, ...settings });
+    const { network, shardCount, downAfterMs, directives = [] } = settings;
+    this.names = namesFrom(settings.port, this.host);
+    const direct =
+      network === undefined ? platform : { ...platform, network: network.bypassing(platform.network) };
+    this.access = new MemberClient(direct, this.loginFlags);
+    const flags = [
+      '--members',
+      this.names.join(),
+      '--dir',
+      'data',
+      ...(shardCount === undefined ? [] : ['--shards', `${shardCount}`]),
+      ...(downAfterMs === undefined ? [] : ['--down-after', `${downAfterMs}`]),
+    ];
+    this.members = this.names.map((name, index) => {
+      const location = this.locationOf(`member-${index + 1}`, addressOf(name, 'server').port);
+      const source = network?.sourceOfMember(location.name) ?? null;
+      const configuration = [...directives, ...linesWith({ 'bind-source-addr': source })];
+      const memberFlags = [
+        ...(network === undefined ? [] : ['--bind', location.address.host]),
+        ...(configuration.length === 0 ? [] : ['--config', CONFIGURATION_FILE]),
+      ];
+      return new Member(platform, {
+        engine: 'vedette',
+        configuration,
+        command: [executablePath('vedette'), 'serve', '--self', name, ...flags, ...memberFlags],
+        isSupervisor: true,
+        environment: {
+          // The user's environment variables may name the backups or the migration source of a real group.
+          ...withoutInherited(platform.processes.environment),
+          VEDETTE_PASSWORD: this.password ?? '',
+          [SOURCE_ADDRESS_VARIABLE]: source ?? '',
+        },
+        ...location,
+      });
+    });
+  }
+
+  /** The members' password, whatever the user's variables say. */
+  get loginFlags(): { readonly password: string } {
+    return { password: this.password ?? '' };
+  }
+
+  nameOf(member: Member): MemberName {
+    return this.names[this.members.indexOf(member)];
+  }
+
+  override clientAddressOf(member: Member): HostAndPort {
+    return addressOf(this.nameOf(member), 'clients');
+  }
+
+  /** The members form a new group, so the proxy restarts too and forgets the former group. */
+  override async restartFresh(): Promise<void> {
+    await this.proxy?.close();
+    this.proxy = null;
+    await super.restartFresh();
+  }
+
+  override async close(): Promise<void> {
+    this.shardServers?.close();
+    await this.proxy?.close();
+    await super.close();
+  }
+
+  protected async bringUp(remainingMs: () => number): Promise<void> {
+    const { platform, names, access } = this;
+    await Promise.all(this.members.map((member) => member.start(remainingMs())));
+    for (const [index, member] of this.members.entries())
+      await waitUntil(platform, remainingMs(), async () => {
+        if (member.state === 'down') {
+          const lines = member.readLog().trim().split('\n').slice(-SHOWN_LOG_LINES);
+          throw new LabError('NOT_STARTED', `${member.name} exited:\n${lines.join('\n')}`);
+        }
+        const report = await access.fetchReport(names[index]);
+        return report.isReady ? null : `${member.name}. ${noteTextsOf(report).join(' ')}`;
+      });
+    // A directory from an earlier run keeps its own number of shards.
+    const layout = shardedLayoutOf((await access.fetchReport(names[0])).group);
+    this.shardServers ??= layout && new ShardServers(access.machine, this, layout);
+    this.proxy ??= await startServeGroupProxy(platform, this, this.settings.port - 1);
+  }
+
+  protected async openRelays(): Promise<void> {
+    await this.relay(this.members, (member) => requiredPorts(this.nameOf(member), this.settings.shardCount));
+    await this.network?.expose({ host: HOST, port: this.settings.port - 1 });
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * Reports the state of a server to systemd: loading, ready, stopping, and the status line that `systemctl status`
+ * shows.
+ */
+
+import { supervisorOf } from '../../base/config/supervisor.js';
+import type { ServerConfig } from '../../base/config/server-config.js';
+import type { Logger } from '../../base/log/logger.js';
+import type { Processes } from '../../base/platform/platform.js';
+import type { Service } from './service.js';
+import { SystemdNotifier } from './systemd-notifier.js';
+
+type Process = Pick<Processes, 'environment' | 'spawn'>;
+
+export class SystemdSupervision {
+  private constructor(private readonly notifier: SystemdNotifier) {}
+
+  /** Starts reporting if the configuration asks for it. Returns null if there is no supervisor. */
+  static begin(config: ServerConfig, processes: Process, log: Logger): SystemdSupervision | null {
+    const { supervised } = config.values;
+    if (supervisorOf(config, processes) === null) {
+      if (supervised === 'systemd') log.warning('systemd supervision error: NOTIFY_SOCKET not found!');
+      if (supervised === 'upstart') log.warning('Supervision by upstart is not supported.');
+      return null;
+    }
+    log.notice(
+      'Supervised by systemd. Please make sure that your service unit has NotifyAccess=all (unless it runs as root) ' +
+        'and appropriate values for TimeoutStartSec and TimeoutStopSec.',
+    );
+    const notifier = SystemdNotifier.open(processes, log);
+    notifier?.sendStatus('Redis is loading...');
+    return notifier && new SystemdSupervision(notifier);
+  }
+
+  /** Reports that the server is ready. From now on its status and its shutdown are reported, too. */
+  ready({ server, status }: Pick<Service, 'server' | 'status'>): void {
+    this.notifier.sendStatus(status());
+    this.notifier.send('READY=1');
+    server.cronTasks.push(() => {
+      if (!server.shutdown.isInProgress) this.notifier.sendStatus(status());
+    });
+    server.shutdown.addParticipant({
+      report: ({ save }) => {
+        this.notifier.send('STOPPING=1');
+        const saves = save === 'save' || (save === 'default' && server.config.values.save.length > 0);
+        if (saves) this.notifier.sendStatus('Saving the final RDB snapshot');
+      },
+    });
+  }
+}

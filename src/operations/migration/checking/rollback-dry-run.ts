@@ -1,0 +1,94 @@
+/** Tries everything that a rollback will need, before it deletes any data of the source. Changes nothing. */
+import { walk } from '../../backup/restoring/dataset.js';
+import { checkMaster, checkMemory, TargetRequirements } from '../../backup/restoring/target-checks.js';
+import type { MigrationContext } from '../context.js';
+import { maxPayloadBytesOf, snapshotOf, versionsOf, withMasters } from '../copying/copy-back.js';
+import { asMigrationError, refuse } from '../errors.js';
+import { FunctionTransfer } from '../source/functions.js';
+import type { Inventory } from '../source/inventory.js';
+import { SourceSnapshots } from '../source/snapshots.js';
+import {
+  denialsAt,
+  describeDenials,
+  FENCED_WRITES,
+  KEY_WRITES,
+  PROBES,
+  READS,
+  type Probe,
+} from './probes.js';
+
+/** FLUSHALL also saves an empty snapshot, so it is only used if the source refuses FLUSHDB. */
+export type FlushCommand = 'FLUSHDB' | 'FLUSHALL';
+
+/** A rollback does not usually send these to the source. */
+const UNUSED: readonly Probe[] = ['PSYNC', 'REPLCONF', 'FLUSHALL', 'EVAL_RO'];
+
+/** @throws MigrationError */
+export async function rehearse(
+  context: MigrationContext,
+  inventory: Inventory,
+  usesFence: boolean,
+): Promise<FlushCommand> {
+  const { source } = context;
+  const { masters } = await source.shards();
+  const denials = new Map(
+    await denialsAt(
+      source,
+      masters,
+      PROBES.filter((probe) => !UNUSED.includes(probe)),
+    ),
+  );
+  if (denials.has('FLUSHDB'))
+    for (const [probe, reason] of await denialsAt(source, masters, ['FLUSHALL'])) denials.set(probe, reason);
+  const expectAllowed = (probes: readonly Probe[]): void => {
+    const denied = describeDenials(denials, probes);
+    if (denied !== null) refuse(`The source refuses ${denied}. Allow that, and run the rollback again.`);
+  };
+  const flush = denials.has('FLUSHDB') ? 'FLUSHALL' : 'FLUSHDB';
+  const saves = (await SourceSnapshots.of(context, inventory)).servers.length > 0;
+  const hasBlocked = inventory.servers.some(({ info }) => Number(info.get('blocked_clients')) > 0);
+  expectAllowed([...READS, ...KEY_WRITES]);
+  if (usesFence) expectAllowed(FENCED_WRITES);
+  if (denials.has(flush)) expectAllowed(['FLUSHDB', 'FLUSHALL']);
+  if (flush === 'FLUSHALL' && saves) expectAllowed(['BGSAVE']);
+  if (hasBlocked) expectAllowed(['CLIENT LIST', 'CLIENT UNBLOCK']);
+  const functions = await FunctionTransfer.plan(context);
+  if (functions.isNeeded) expectAllowed(['FUNCTION RESTORE']);
+  if (!denials.has('EVAL')) await functions.validate();
+  const { commands } = await checkData(context);
+  expectAllowed(PROBES.filter((probe) => commands.has(probe)));
+  return flush;
+}
+
+/** Refuses data that the source could not hold. */
+async function checkData({ platform, source, target }: MigrationContext): Promise<TargetRequirements> {
+  const nowMs = platform.clock.nowMs();
+  const { masters, isCluster } = await source.shards();
+  const needs = new TargetRequirements(
+    versionsOf(masters),
+    isCluster,
+    nowMs,
+    'the source',
+    await maxPayloadBytesOf(source),
+  );
+  const parts = (await target.shards()).masters.map((master) => ({
+    name: target.name,
+    slots: null,
+    isChecked: false,
+    read: () => snapshotOf(target, master),
+  }));
+  try {
+    await walk({ parts }, { pattern: null, nowMs }, { onEntry: (entry) => needs.add(entry) }, needs.contents);
+    await withMasters(source, async (opened) => {
+      await opened.each((master) => checkMaster(master, needs));
+      await checkMemory(opened, needs, null);
+    });
+    return needs;
+  } catch (thrown) {
+    const error = asMigrationError(thrown);
+    if (error.code === 'UNAVAILABLE') throw error;
+    return refuse(
+      `The data cannot be copied back to ${source.name}: ${error.message}. Change that, and run the rollback again.`,
+    );
+  }
+}

@@ -1,0 +1,160 @@
+/** The users of a migration's source, and its settings on which applications depend. Pure. */
+import { subjectOf, type Assignment } from '../../../instance/administration/changes.js';
+import { INTERNAL_USER_PREFIX } from '../../../instance/administration/member-protocol.js';
+import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
+import { DIRECTIVES, type DirectiveName } from '../../../base/config/directives/index.js';
+import type { Directive } from '../../../base/config/directive.js';
+import { isRoleRule } from '../../../base/config/newer-directives.js';
+import { pushAll } from '../../../base/platform/arrays.js';
+import { parseUsers, unfencedUsers } from './read-fence.js';
+
+/**
+ * The settings that are copied, because they change what commands do or what clients may send. The others depend on the machine, and the
+ * members have their own.
+ */
+const COPIED_SETTINGS: readonly DirectiveName[] = [
+  'acl-pubsub-default',
+  'client-output-buffer-limit',
+  'client-query-buffer-limit',
+  'hll-sparse-max-bytes',
+  'lfu-decay-time',
+  'lfu-log-factor',
+  'maxmemory-policy',
+  'maxmemory-samples',
+  'notify-keyspace-events',
+  'proto-max-bulk-len',
+  'stream-node-max-bytes',
+  'stream-node-max-entries',
+  'timeout',
+  'tracking-table-max-keys',
+];
+
+/** The settings that are not copied but reported, because applications may depend on a value above the default. */
+const REPORTED_SETTINGS = [
+  'maxmemory',
+  'databases',
+  'maxclients',
+  'busy-reply-threshold',
+  'hash-max-listpack-entries',
+  'hash-max-listpack-value',
+  'set-max-intset-entries',
+  'set-max-listpack-entries',
+  'set-max-listpack-value',
+  'zset-max-listpack-entries',
+  'zset-max-listpack-value',
+] as const;
+
+const UNREADABLE = 'of the source could not be read';
+const UNSUPPORTED = 'which Vedette does not support';
+
+export const SOURCE_QUERIES = [
+  ['ACL', 'LIST'],
+  ['CONFIG', 'GET', '*'],
+] as const;
+
+export interface SourceAccess {
+  readonly assignments: readonly Assignment[];
+  /** Sentences about everything that is not copied. */
+  readonly remarks: readonly string[];
+}
+
+/** @param passwordHashes the password hashes of the target group's user `default` */
+export function accessOfSource(
+  [users, settings]: readonly Reply[],
+  passwordHashes: readonly string[],
+): SourceAccess {
+  const parts = [usersIn(users, passwordHashes), settingsIn(settings)];
+  return {
+    assignments: parts.flatMap((part) => part.assignments),
+    remarks: parts.flatMap((part) => part.remarks),
+  };
+}
+
+/** Whether a remark says that the target lacks users or settings, because they are unreadable or unsupported. */
+export function isGap(remark: string): boolean {
+  return remark.includes(UNREADABLE) || remark.includes(UNSUPPORTED);
+}
+
+/** The remark about a user that the target would refuse. */
+export function unsupportedUser(name: string, feature: string, step: string): string {
+  return `The user ${name} is not copied, because it has ${feature}, ${UNSUPPORTED}. At the source, ${step}.`;
+}
+
+function unreadable(what: string, reply: Reply): SourceAccess {
+  const reason = reply instanceof ReplyError ? reply.message : 'its reply is not that of Redis';
+  return {
+    assignments: [],
+    remarks: [`The ${what} ${UNREADABLE}, so the group will not have them: ${reason}`],
+  };
+}
+
+function usersIn(reply: Reply, passwordHashes: readonly string[]): SourceAccess {
+  if (!Array.isArray(reply)) return unreadable('users', reply);
+  const assignments: Assignment[] = [];
+  const remarks: string[] = [];
+  const isGroup = reply.some((line) => String(line).startsWith(`user ${INTERNAL_USER_PREFIX}member `));
+  for (const [name, rules] of unfencedUsers(parseUsers(reply))) {
+    const role = rules.find(isRoleRule);
+    // Redis 6.0 has no rules for channels.
+    const channels = rules.some((rule) => /^(&|resetchannels$|allchannels$)/.test(rule)) ? [] : ['&*'];
+    if (name === 'default') pushAll(remarks, remarksOnDefault(rules, passwordHashes));
+    else if (role !== undefined)
+      remarks.push(
+        unsupportedUser(
+          name,
+          `an ACL role (${role})`,
+          "give it the role's rules as a selector, and remove the role",
+        ),
+      );
+    else if (!name.startsWith(INTERNAL_USER_PREFIX))
+      assignments.push([subjectOf('user', name), [...channels, ...rules]]);
+    else if (!isGroup)
+      remarks.push(`The user ${name} is not copied, because its name is reserved for the members.`);
+  }
+  return { assignments, remarks };
+}
+
+function remarksOnDefault(rules: readonly string[], passwordHashes: readonly string[]): string[] {
+  const hasOtherLogin =
+    passwordHashes.length > 0 &&
+    rules.some(
+      (rule) => rule === 'nopass' || (rule.startsWith('#') && !passwordHashes.includes(rule.slice(1))),
+    );
+  const isLimited =
+    rules.includes('off') ||
+    !rules.includes('~*') ||
+    !rules.includes('+@all') ||
+    rules.some((rule) => rule.startsWith('-'));
+  return [
+    ...(hasOtherLogin && rules.includes('on')
+      ? ["Clients of the user default need the group's password, which is not that of the source."]
+      : []),
+    ...(isLimited ? ['The user default has all permissions in the group, but fewer at the source.'] : []),
+  ];
+}
+
+function settingsIn(reply: Reply): SourceAccess {
+  const values = fieldsOf(reply);
+  if (!values) return unreadable('settings', reply);
+  const assignments = COPIED_SETTINGS.flatMap((name): Assignment[] => {
+    const { type, defaultValue }: Directive<unknown> = DIRECTIVES[name];
+    const value = values.get(name);
+    return value === undefined || value === type.format(defaultValue)
+      ? []
+      : [[subjectOf('setting', name), [value]]];
+  });
+  // The group must not guarantee less than its source, so only `always` is copied.
+  if (values.get('appendfsync') === 'always')
+    assignments.push([subjectOf('setting', 'appendfsync'), ['always']]);
+  const remarks = REPORTED_SETTINGS.flatMap((name) => {
+    const value = Number(values.get(name));
+    return value > DIRECTIVES[name].defaultValue
+      ? [`The source has ${name} ${value}. If the group needs that, put it into --config.`]
+      : [];
+  });
+  if (/^[^n]*A[^n]*$/.test(values.get('notify-keyspace-events') ?? ''))
+    remarks.push(
+      'The source does not show whether notify-keyspace-events has the letter n. If clients need the events of new keys, add it with CONFIG SET.',
+    );
+  return { assignments, remarks };
+}

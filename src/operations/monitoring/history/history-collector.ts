@@ -1,0 +1,142 @@
+/** Collects the steps of failovers from all instances, and keeps those of instances that restart. */
+import { formatAddress } from '../../../client/address.js';
+import { kindOf, STEPS } from '../../../failover/steps.js';
+import { addressIn, fieldsOfMap, numberIn, splitAddress } from '../../../client/reply-text.js';
+import { shardTitle, type Status } from '../model/status.js';
+import type { Probe } from '../reading/probe.js';
+import { elementsOf } from '../reading/instance-queries.js';
+import type { Reading, Readings } from '../reading/reading.js';
+import {
+  FAILURE_EVENTS,
+  failoversOf,
+  isFalseAlarm,
+  type Failover,
+  type Names,
+  type Step,
+} from './failovers.js';
+
+const MAX_LOCAL_STEPS = 2000;
+const MAX_PROCESSES = 2000;
+/** The margin after a process's start. INFO rounds the uptime to seconds, and a process needs some time for its first connections. */
+const START_MS = 2000;
+
+export class HistoryCollector {
+  /** The reported steps, by the run id of the instance's process. */
+  private readonly stepsByProcess = new Map<string, readonly Step[]>();
+  private readonly localSteps: Step[] = [];
+
+  /** Fetches an instance's history. Resolves to false if it keeps none, like Redis and Valkey. */
+  async fetch(probe: Probe): Promise<boolean> {
+    const { address: observer, kind } = probe.options;
+    const info = probe.reading?.response?.info;
+    if (kind === 'server' || info?.has('vedette_version') !== true) return false;
+    // The next reading shows a failed connection.
+    const reply = await probe.request(kind === 'node' ? 'CLUSTER' : 'SENTINEL', 'HISTORY').catch(() => null);
+    if (!Array.isArray(reply)) return false;
+    const steps = elementsOf(reply)
+      .map(fieldsOfMap)
+      .map((fields) => {
+        const [name, master, event, replica, text] = ['name', 'master', 'event', 'replica', 'text'].map(
+          (field) => fields.get(field) ?? '',
+        );
+        const [timeMs, silentMs] = [numberIn(fields, 'time') ?? 0, numberIn(fields, 'silent-ms')];
+        const step = { timeMs, name, master, event: kindOf(event), replica, text, observer };
+        const epoch = fields.get('epoch');
+        return withLastContact(
+          { ...step, ...(silentMs !== null && { silentMs }), ...(epoch && { epoch }) },
+          probe.reading,
+        );
+      });
+    this.stepsByProcess.set(info.get('run_id') ?? observer, steps);
+    if (this.stepsByProcess.size > MAX_PROCESSES)
+      this.stepsByProcess.delete(this.stepsByProcess.keys().next().value!);
+    return true;
+  }
+
+  /** Adds a step that this program has seen itself. */
+  add(step: Step, observer: Reading | null): void {
+    if (this.localSteps.push(withLastContact(step, observer)) > MAX_LOCAL_STEPS) this.localSteps.shift();
+  }
+
+  failovers(readings: Readings, status: Status): Failover[] {
+    const { byAddress, mode } = readings;
+    const names = namesIn(readings, status);
+    const addresses = addressesById(readings);
+    const nameOfId = (id: string): string =>
+      addresses.has(id) ? names.instance(addresses.get(id)!) : id.slice(0, 8);
+    const steps = [...this.localSteps, ...[...this.stepsByProcess.values()].flat()]
+      .filter(({ name }) => mode === 'cluster' || name === '' || readings.names.includes(name))
+      .map((step) => ({ ...step, text: textOf(step, names).replace(/\b[0-9a-f]{40}\b/g, nameOfId) }));
+    return failoversOf(steps, names).filter(
+      (failover) => !isFalseAlarm(failover, Boolean(byAddress.get(failover.master)?.response)),
+    );
+  }
+}
+
+/**
+ * The text of a step. An instance's own text has the replica's address, so it is rebuilt from the fields if the replica has another name.
+ */
+function textOf({ event, replica, text }: Step, names: Names): string {
+  const name = replica === '' ? '' : names.instance(replica);
+  const template = Object.values(STEPS[event].signals).find((words) => words?.includes('{member}'));
+  return name === replica || !template ? text : template.replace('{member}', () => name);
+}
+
+function namesIn({ mode, group, byAddress: readings }: Readings, { members, groups }: Status): Names {
+  const byAddress = new Map(members.map((member) => [member.address, member]));
+  return {
+    // A former instance is no longer in any topology.
+    instance: (address) =>
+      byAddress.get(address)?.name ??
+      group?.nameAt(
+        splitAddress(address),
+        readings.get(address)?.kind === 'sentinel' ? 'sentinel' : 'server',
+      ) ??
+      address,
+    group: (steps) => {
+      if (mode !== 'cluster') return steps.find(({ name }) => name !== '')?.name ?? null;
+      // Nodes identify a master by its id, which means nothing to people.
+      const nodes = steps.flatMap(({ replica, master }) => [replica, master]);
+      const shard = groups.find(({ name }) => nodes.some((node) => byAddress.get(node)?.group === name));
+      return shard === undefined ? null : shard.slotCount === undefined ? shardTitle(shard) : shard.name;
+    },
+  };
+}
+
+/** Votes name sentinels and nodes by their ids. */
+function addressesById({ byAddress }: Readings): Map<string, string> {
+  const addresses = new Map<string, string>();
+  for (const { address, lastResponse } of byAddress.values()) {
+    if (lastResponse === null) continue;
+    for (const peer of lastResponse.masters.flatMap(({ sentinels }) => sentinels))
+      addresses.set(peer.get('runid') ?? '', addressIn(peer));
+    for (const node of lastResponse.cluster?.nodes.values() ?? [])
+      if (node.address !== null && !addresses.has(node.id))
+        addresses.set(node.id, formatAddress(node.address));
+    if (!addresses.has(lastResponse.id)) addresses.set(lastResponse.id, address);
+  }
+  return addresses;
+}
+
+/** An instance counts a master's silence from its own start, so only a later time proves a contact. */
+function withLastContact(step: Step, observer: Reading | null): Step {
+  if (!FAILURE_EVENTS.includes(step.event)) return step;
+  const silentMs = step.silentMs ?? (step.event === 'suspected' ? timeoutOf(observer, step.name) : undefined);
+  const info = observer?.lastResponse?.info;
+  const startedMs =
+    (numberIn(info, 'server_time_usec') ?? Infinity) / 1000 -
+    1000 * (numberIn(info, 'uptime_in_seconds') ?? 0);
+  const heardMs = step.timeMs - (silentMs ?? 0);
+  const hasHeard = step.event !== 'confirmed' && heardMs > startedMs + START_MS;
+  return { ...step, silentMs, heardMs: hasHeard ? heardMs : undefined };
+}
+
+/** The silence before a suspicion, for members that do not tell it: Redis and Valkey. */
+function timeoutOf(voter: Reading | null, masterName: string): number {
+  const view = voter?.lastResponse?.masters.find(({ name }) => name === masterName);
+  return (
+    numberIn(view?.fields, 'down-after-milliseconds') ??
+    numberIn(voter?.lastResponse?.settings, 'cluster-node-timeout') ??
+    0
+  );
+}

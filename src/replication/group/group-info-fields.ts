@@ -1,0 +1,94 @@
+/** The fields of a durable group in INFO's replication section. Without durable mode there are none. */
+import { bestAddress } from '../../failover/durable/addresses.js';
+import {
+  allMembers,
+  formatAddress,
+  membershipsOf,
+  type GroupRecord,
+} from '../../failover/durable/group-record.js';
+import { votesNeeded, inSyncServers } from '../../failover/durable/quorum.js';
+import { formatTerm } from '../../failover/durable/term.js';
+import { formatVoters } from '../../failover/durable/wait-reason.js';
+import { maxOf } from '../../base/platform/arrays.js';
+import type { InfoWriter } from '../../engine/server/info.js';
+import type { DurableGroup } from './durable-group.js';
+
+export function writeGroupFields(info: InfoWriter, group: DurableGroup, isMaster: boolean): void {
+  if (!group.isEnabled) return;
+  const { record, orphanedHistory, wait } = group;
+  const history = orphanedHistory ?? group.history;
+  const witnesses = record?.witnesses.length ?? 0;
+  info.field('min_replicas_to_acknowledge', group.acknowledgements);
+  info.field('durable_state', group.stateName);
+  info.field('durable_group', record?.group ?? '');
+  // The id is in the group's file, which the server reads after its dataset.
+  info.field('durable_member', group.hasStarted ? group.memberId : '');
+  info.field('durable_term', group.promised.number);
+  info.field(
+    'durable_history_term',
+    record === null && orphanedHistory === null ? '' : formatTerm(history.term),
+  );
+  info.field('durable_history_offset', history.offset);
+  info.field('durable_is_member', group.isMember);
+  info.field('durable_is_voter', group.isVoter);
+  info.field('durable_is_joining', group.isJoining);
+  info.field('durable_recovering', group.isRecovering);
+  info.field('durable_counts', group.isInSync);
+  info.field(
+    'durable_members',
+    record?.members.filter(({ id }) => !record.witnesses.includes(id)).length ?? 0,
+  );
+  if (record !== null && record.acknowledgements !== group.acknowledgements)
+    info.field('durable_recorded_acknowledgements', record.acknowledgements);
+  info.field('durable_witnesses', witnesses);
+  info.field('durable_copies', record === null ? 0 : inSyncServers(record, record).length);
+  // A master can die before it has told the sentinels of its newest replicas.
+  info.field('durable_replicas', record === null ? '' : replicasIn(record).join(','));
+  // Until a change is complete, each decision also needs a quorum of the old members.
+  info.field('durable_members_changing', group.isChangingMembers);
+  info.field(
+    'durable_answers_needed',
+    record === null ? 0 : Math.max(1, maxOf(membershipsOf(record).map(votesNeeded)) - witnesses),
+  );
+  if (group.stateName === 'leading') {
+    info.field('durable_members_connected', group.connectedMembers);
+    info.field('durable_replicas_needed', maxOf(group.requirements.map(({ needed }) => needed)));
+    info.field('durable_replicas_without_mode', group.nonDurableReplicas);
+    info.field('durable_isolated', group.isIsolated);
+  }
+  const committed = group.committedRecord;
+  if (committed?.list !== undefined) {
+    info.field('durable_list', committed.list.names.join(','));
+    info.field(
+      'durable_voters',
+      allMembers(committed)
+        .flatMap(({ name }) => name ?? [])
+        .sort()
+        .join(','),
+    );
+  }
+  if (isMaster && !group.isLeading) info.field('durable_replicas_waiting', group.waitingReplicas.join(','));
+  if (!isMaster) info.field('durable_master_lost', group.silence.loss ?? '');
+  if (group.silence.isMachineSilent) info.field('durable_master_machine_silent', true);
+  info.field('durable_disk_problem', group.hasDiskProblem);
+  info.field('durable_fsync_overdue', group.isFsyncOverdue);
+  info.field('durable_disk_slow', group.isDiskSlow);
+  if (isMaster) info.field('durable_survives_failure', group.survivesFailure);
+  // Only a proxy of version 6 reads this.
+  info.field('durable_keeps_messages', true);
+  info.field('durable_priority', group.configuredPriority);
+  info.field('durable_handicap', group.electionPenalty);
+  info.field('durable_wait', wait?.reason ?? '');
+  info.field('durable_wait_voters', formatVoters(wait?.voters ?? []));
+  info.field('durable_wait_needs_voters', wait?.needsVoters === true);
+  const { addresses: oldReleases } = group.oldReleases;
+  if (oldReleases.length > 0) info.field('durable_old_releases', oldReleases.join(','));
+  info.field('durable_refusal', group.refusal);
+  info.field('durable_awaited_copies', group.awaitedServers.map(formatAddress).join(','));
+  info.field('durable_silent_members', group.silentMembers.map(formatAddress).join(','));
+}
+
+function replicasIn(record: GroupRecord): string[] {
+  const replicas = record.members.filter(({ id }) => id !== record.master && !record.witnesses.includes(id));
+  return replicas.map((member) => formatAddress(bestAddress(record, member)));
+}
