@@ -1,4 +1,5 @@
 /** The project's own rules for the linter. .oxlintrc.json switches them on. */
+import { standardTerms } from './lint-terms.mjs';
 import { importProblem } from './source-layers.mjs';
 
 /** Reports an import against the direction of the layers. */
@@ -106,6 +107,7 @@ export default {
     'import-direction': importDirection,
     'no-ignored-wait': noIgnoredWait,
     'no-spread-arguments': noSpreadArguments,
+    'standard-terms': standardTerms,
     'works-in-test-runners': worksInTestRunners,
   },
 };
