@@ -15,8 +15,9 @@ export function membersToWatch(
   const names = [
     ...[localMember, ...listed].flatMap(({ list }) => list.names),
     ...hostsIn(group.layout),
-    // A new member replaces a lost machine before the others list it.
-    ...(shardedLayoutOf(group)?.machines.concat(unlistedMembers) ?? []),
+    ...(shardedLayoutOf(group)?.machines ?? []),
+    // A new member replaces a lost machine before the others list it, and a replaced one may still be its shard's master.
+    ...(group.layout === null ? [] : unlistedMembers),
     ...(localMember.sentinel === null ? [] : [localMember.sentinel.master]),
     // A departing member stays watched until it has retired.
     ...others.map(({ name }) => name),
