@@ -67,3 +67,16 @@ test('after the loss of most members the layout waits for accept-loss', LIMIT, a
   }
   untilReady(world, next);
 });
+
+test('new members find the master of their shard after it has lost its place', LIMIT, () => {
+  const next = [...'abcfghijk'];
+  const world = formed(optionsFor(NINE));
+  expect(world.masters).toContain('d');
+  const resumptions = [...'de'].map((host) => world.freeze(host));
+  giveList(world, next);
+  world.advance(5000);
+  for (const host of 'jk') world.start(host, optionsFor(next));
+  world.until(() => layoutAt(world, 'a').version > 1, LIMIT_MS);
+  for (const resume of resumptions) resume();
+  untilReady(world, next);
+});
