@@ -29,7 +29,7 @@ interface StockSentinel {
 
 /** Only Vedette knows this subcommand, and the error about its arguments needs no login. */
 const KIND_PROBE = ['SENTINEL', 'STANDING'];
-const VEDETTE_REPLY = /^ERR wrong number of arguments for 'sentinel\|standing'/;
+const SUPPORTED_SUBCOMMAND_REPLY = /^ERR wrong number of arguments for 'sentinel\|standing'/;
 
 export class SentinelRequests {
   private readonly links: CommandLink[] = [];
@@ -123,7 +123,7 @@ export class SentinelRequests {
     let isVedette = false;
     link.send(
       KIND_PROBE,
-      (reply) => (isVedette = reply instanceof ReplyError && VEDETTE_REPLY.test(reply.message)),
+      (reply) => (isVedette = reply instanceof ReplyError && SUPPORTED_SUBCOMMAND_REPLY.test(reply.message)),
     );
     link.send(['SENTINEL', 'MASTER', masterName], (reply) => {
       this.hasResponse = true;

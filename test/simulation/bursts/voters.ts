@@ -173,7 +173,7 @@ export class Voters extends SimulatedSentinels {
     const witness = new Witness({
       machine: { platform },
       settings: { self: WITNESS, list: { names: this.founders, witnesses: [WITNESS], isCluster: false } },
-      folder: { configPath: () => `/${WITNESS}/sentinel.conf` },
+      memberDirectory: { configPath: () => `/${WITNESS}/sentinel.conf` },
       users: { loginOf: () => ({ username: 'default' }), accepts: () => true },
       log: { warning: ignore },
       onChange: ignore,

@@ -274,7 +274,7 @@ describe('the promotion', () => {
     expect(step(1001)).toEqual([
       'replica-chosen x',
       'sending-promotion',
-      'hand-over! x',
+      'switchover! x',
       'awaiting-promotion',
     ]);
     expect(step(11_001)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
@@ -461,7 +461,7 @@ describe('in a durable group', () => {
   it('the leader does not wait for a master that dies while it hands over', () => {
     leadership = new Leadership(toEpoch(8), 2000, 2000, 'switchover');
     reportAll(2001);
-    expect(step(2001)).toContain('hand-over! x');
+    expect(step(2001)).toContain('switchover! x');
     options.isMasterLost = true;
     expect(step(3100)).toEqual(['cancel-switchover', 'aborted: promotion-failed', 'give up']);
   });

@@ -215,7 +215,7 @@ it('a sequence agrees with a plain list of all commands', () => {
     fc.property(fc.array(step, { size: 'medium' }), (steps) => {
       const queue = new CommandQueue({ usedBytes: 0 });
       const sequence = new CommandSequence(queue);
-      const pending: { isOwn: boolean; tag: number; answer(): void }[] = [];
+      const pending: { isInternal: boolean; tag: number; answer(): void }[] = [];
       let count = 0;
       for (const [action, size] of steps) {
         if (action === 'reply') {
@@ -223,7 +223,7 @@ it('a sequence agrees with a plain list of all commands', () => {
         } else if (action === 'own') {
           const command = sequence.addInternal(size);
           pending.push({
-            isOwn: true,
+            isInternal: true,
             tag: tagOf(++count, size),
             answer: () => sequence.onInternalReplied(command),
           });
@@ -233,13 +233,13 @@ it('a sequence agrees with a plain list of all commands', () => {
           if (action === 'client') sequence.addClientCommands(1);
           else sequence.addRewritten(size);
           pending.push({
-            isOwn: false,
+            isInternal: false,
             tag: tagOf(++count, action === 'client' ? bytes.length : size),
             answer: () => queue.shift(),
           });
         }
         expect(sequence.lastReplied).toBe(count - pending.length);
-        expect(sequence.awaitingReply()).toEqual(pending.map(({ isOwn, tag }) => ({ isOwn, tag })));
+        expect(sequence.awaitingReply()).toEqual(pending.map(({ isInternal, tag }) => ({ isInternal, tag })));
       }
     }),
   );

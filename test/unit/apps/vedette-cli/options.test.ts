@@ -27,7 +27,7 @@ describe('the command line', () => {
       loginFlags: { password: 'p@ss' },
     });
     expect(options(['--cluster', 'call', 'rediss://u:p@a', 'ECHO', 'redis://b'])).toMatchObject({
-      cluster: { words: ['a:6379', 'ECHO', 'redis://b'] },
+      cluster: { subcommandArgs: ['a:6379', 'ECHO', 'redis://b'] },
       loginFlags: { user: 'u', password: 'p' },
       tls: { isOn: true },
     });

@@ -10,16 +10,15 @@ import { reportOf } from '../../../support/reports.js';
 const FOLLOWING = { master: 'b:6379', isLeading: false, isInSync: true, term: 9 };
 const WAITING = { ...FOLLOWING, isInSync: false };
 
-/** Resolves to the printed lines. Each question and each order takes one of `servers`. */
+/** Resolves to the printed lines. Each request takes one of `servers`. */
 async function run(servers: object[], others: readonly object[] = [], leader?: string): Promise<string[]> {
-  const ask = () => Promise.resolve(reportOf('a:6379', servers.shift()!));
-  const leads = (name: string) => Promise.resolve(name === leader);
+  const request = () => Promise.resolve(reportOf('a:6379', servers.shift()!));
+  const isMaster = (name: string) => Promise.resolve(name === leader);
   const access = {
     machine: createNodePlatform(),
-    ask,
-    request: ask,
-    leads,
-    requestAll: async () => [await ask(), ...others],
+    request,
+    isMaster,
+    fetchAllReports: async () => [await request(), ...others],
   };
   const lines: string[] = [];
   const screen = { line: (text: string) => lines.push(text) };

@@ -169,11 +169,11 @@ describe('reading redis.conf', () => {
       { mode: 'sentinel' },
     );
     expect(users).toEqual([
-      { words: ['user', 'alice', 'on', '>x'], text: 'user alice on >x', lineNumber: 1, includedFrom: null },
+      { args: ['user', 'alice', 'on', '>x'], text: 'user alice on >x', lineNumber: 1, includedFrom: null },
     ]);
-    expect(renamedCommands).toMatchObject([{ words: ['rename-command', 'CONFIG', ''], lineNumber: 3 }]);
+    expect(renamedCommands).toMatchObject([{ args: ['rename-command', 'CONFIG', ''], lineNumber: 3 }]);
     expect(sentinel).toMatchObject([
-      { words: ['sentinel', 'monitor', 'm', '127.0.0.1', '1', '2'], lineNumber: 4 },
+      { args: ['sentinel', 'monitor', 'm', '127.0.0.1', '1', '2'], lineNumber: 4 },
     ]);
   });
 

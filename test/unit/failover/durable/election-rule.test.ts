@@ -113,7 +113,7 @@ describe('A record of a durable group is committed', () => {
 
 describe('A candidate in a durable group', () => {
   it('succeeds when enough members have no more data than it has', () => {
-    expect(decide(answer(B, 100), answer(C, 100))).toMatchObject({ kind: 'succeed', manner: 'member' });
+    expect(decide(answer(B, 100), answer(C, 100))).toMatchObject({ kind: 'succeed', winnerKind: 'member' });
     expect(decide(answer(B, 100), answer(C, 90))).toMatchObject({ kind: 'succeed' });
   });
 
@@ -166,13 +166,16 @@ describe('A candidate in a durable group', () => {
     // When all members have answered, nobody else can have more.
     expect(decide(answer(B, 100), empty, answer(A, 100))).toMatchObject({ kind: 'succeed' });
     const emptyMaster = answer(id('e'), 0, { formerIds: [A] });
-    expect(decide(answer(B, 100), empty, emptyMaster)).toMatchObject({ kind: 'succeed', manner: 'alone' });
+    expect(decide(answer(B, 100), empty, emptyMaster)).toMatchObject({
+      kind: 'succeed',
+      winnerKind: 'alone',
+    });
   });
 
   it('keeps the other members if it has all data under a new id', () => {
     const restarted = answer(id('d'), 100, { formerIds: [A] });
     const decision = decideElection(id('d'), SECOND, [restarted, answer(B, 100), answer(C, 90)], COMPLETE);
-    expect(decision).toMatchObject({ kind: 'succeed', manner: 'newcomer' });
+    expect(decision).toMatchObject({ kind: 'succeed', winnerKind: 'newcomer' });
     // They could choose another master without it, so it must not go on without them.
     expect(decideElection(id('d'), SECOND, [restarted, answer(B, 100)], COMPLETE)).toMatchObject({
       why: { kind: 'too-few-answers' },
@@ -187,7 +190,7 @@ describe('A candidate in a durable group', () => {
     const heir = answer(id('d'), 100, { formerIds: [C], inheritedIds: [C] });
     expect(decide(answer(B, 100), heir)).toMatchObject({ why: { kind: 'missing-copies' } });
     expect(decideElection(heir.id, SECOND, [heir, answer(A, 100)], COMPLETE)).toMatchObject({
-      manner: 'member',
+      winnerKind: 'member',
     });
   });
 
@@ -196,7 +199,7 @@ describe('A candidate in a durable group', () => {
     expect(
       decideElection(B, SECOND, [answer(B, 100), restored], { ...COMPLETE, isComplete: false }),
     ).toMatchObject({ kind: 'refuse' });
-    expect(decide(answer(B, 100), restored)).toMatchObject({ kind: 'succeed', manner: 'member' });
+    expect(decide(answer(B, 100), restored)).toMatchObject({ kind: 'succeed', winnerKind: 'member' });
     expect(decide(answer(B, 100), restored, answer(C, 110))).toMatchObject({ why: { kind: 'behind' } });
   });
 
@@ -251,7 +254,7 @@ describe('A recovering server', () => {
 
   it('is enough as a voter if its copy does not count', () => {
     const answers = [answer(B, 100, { record: withoutC }), answer(C, 10, recovering)];
-    expect(decide(...answers)).toMatchObject({ kind: 'succeed', manner: 'member' });
+    expect(decide(...answers)).toMatchObject({ kind: 'succeed', winnerKind: 'member' });
   });
 
   it('leads if all copies that count have answered and it has the longest history', () => {

@@ -41,7 +41,7 @@ describe('a voter', () => {
       persist: { promised: LATER_TERM },
       actions: [{ do: 'fence' }],
     });
-    expect(replica.send(SAVED).actions).toMatchObject([{ do: 'vote', answer: { promised: LATER_TERM } }]);
+    expect(replica.send(SAVED).actions).toMatchObject([{ do: 'vote', status: { promised: LATER_TERM } }]);
   });
 
   it('refuses when the write of its promise hangs', () => {
@@ -49,16 +49,16 @@ describe('a voter', () => {
     replica.send({ kind: 'vote-requested', request: 1, term: LATER_TERM });
     replica.nowMs += STALL_MS;
     replica.send({ kind: 'look' });
-    expect(replica.actions('vote')).toMatchObject([{ request: 1, answer: null }]);
+    expect(replica.actions('vote')).toMatchObject([{ request: 1, status: null }]);
   });
 
   it('refuses while the promise is not on disk, also when it is asked again', () => {
     const replica = startReplica();
     replica.send({ kind: 'vote-requested', request: 1, term: LATER_TERM });
     replica.send(FAILED);
-    expect(replica.actions('vote')).toMatchObject([{ request: 1, answer: null }]);
+    expect(replica.actions('vote')).toMatchObject([{ request: 1, status: null }]);
     replica.send({ kind: 'vote-requested', request: 2, term: LATER_TERM });
-    expect(replica.actions('vote')).toMatchObject([{ request: 2, answer: null }]);
+    expect(replica.actions('vote')).toMatchObject([{ request: 2, status: null }]);
     replica.nowMs = replica.machine.wakeAtMs;
     expect(replica.send({ kind: 'look' }).persist).toMatchObject({ promised: LATER_TERM });
   });

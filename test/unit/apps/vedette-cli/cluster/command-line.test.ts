@@ -31,7 +31,7 @@ describe('a subcommand', () => {
       parse('--cluster', 'create', '--cluster-replicas', '1', 'a:1', 'b:2', '--cluster-yes'),
     ).toMatchObject({
       subcommand: 'create',
-      words: ['a:1', 'b:2'],
+      subcommandArgs: ['a:1', 'b:2'],
       options: { replicas: 1, alwaysYes: true },
     });
   });
