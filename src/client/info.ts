@@ -1,4 +1,5 @@
 /** The parser of INFO and CLUSTER INFO. Pure. */
+import { sum } from '../base/platform/arrays.js';
 
 export type InfoFields = ReadonlyMap<string, string>;
 
@@ -28,7 +29,7 @@ export function keyCountsIn(info: InfoFields): Map<number, number> {
 }
 
 export function keyCountIn(info: InfoFields): number {
-  return [...keyCountsIn(info).values()].reduce((sum, count) => sum + count, 0);
+  return sum(keyCountsIn(info).values());
 }
 
 export interface KeyCounts {

@@ -38,3 +38,13 @@ export function fieldsOf(reply: Reply): Map<string, string> | null {
   }
   return fields;
 }
+
+/** The elements of an array; none for any other reply. */
+export function elementsOf(reply: Reply): readonly Reply[] {
+  return Array.isArray(reply) ? reply : [];
+}
+
+/** Whether the server does not know the command, or does not permit it. */
+export function isDenial(reply: Reply): reply is ReplyError {
+  return reply instanceof ReplyError && (reply.code === 'ERR' || reply.code === 'NOPERM');
+}

@@ -10,7 +10,7 @@ import type { Server } from '../engine/server/server.js';
 import type { ReplicaRole } from './replica/replica-role.js';
 import type { Replicas } from './master/replicas.js';
 
-const READONLY = "READONLY You can't write against a read only replica.";
+export const READONLY = "READONLY You can't write against a read only replica.";
 const MASTERDOWN = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 export const NOREPLICAS = 'NOREPLICAS Not enough good replicas to write.';
 

@@ -4,7 +4,7 @@
  *
  * Without `auth-pass` nothing is checked, because every client of the servers then has a sentinel's rights.
  */
-import { ReplyError, type Reply } from '../client/reply.js';
+import { isDenial } from '../client/reply.js';
 import type { NodeId } from '../failover/identity.js';
 import { NO_DISCLOSURE } from './configuration/persistent-state.js';
 import type { Hello } from './hello-message.js';
@@ -140,11 +140,6 @@ export class SenderChecks {
       (id) => id !== runId && clientNameOf(id) === name,
     );
   }
-}
-
-/** The server does not know the command, or does not permit it. */
-function isDenial(reply: Reply): boolean {
-  return reply instanceof ReplyError && (reply.code === 'ERR' || reply.code === 'NOPERM');
 }
 
 function subscriptionsOf(runId: NodeId, subscribers: readonly Subscriber[]): Subscriber[] {

@@ -7,6 +7,7 @@ import { createNodePlatform } from '../../base/platform/node/index.js';
 import { NodeNetwork } from '../../base/platform/node/network.js';
 import { TestClock } from '../../base/platform/node/test-clock.js';
 import { NodeTimers } from '../../base/platform/node/timers.js';
+import { HOUR_MS } from '../../base/platform/units.js';
 import { startServerOn } from './start.js';
 import type { StartedServer } from './started-server.js';
 
@@ -14,8 +15,6 @@ import type { StartedServer } from './started-server.js';
 interface TestGlobal {
   readonly Date: Pick<DateConstructor, 'now'>;
 }
-
-const HOUR_MS = 3_600_000;
 
 export class WorkerServer {
   private server: StartedServer | null = null;

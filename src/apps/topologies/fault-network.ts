@@ -9,6 +9,7 @@
  * A cut link drops no data. Bytes that are sent meanwhile, and the end of a connection, are delivered after the
  * link is healed. This works on Linux only, because other systems have a single loopback address.
  */
+import { IGNORING_HANDLER } from '../../base/platform/ignoring-handler.js';
 import type { HostAndPort } from '../../client/address.js';
 import type {
   Address,
@@ -209,12 +210,11 @@ export class FaultNetwork {
     const initiator = this.parties.get(accepted.remoteAddress) ?? CLIENTS;
     const tap = initiator === CLIENTS ? this.tapFor(accepted.localPort) : null;
     const back = new Pipe(this, member, initiator, accepted, true, true, tap);
-    const inert = { onConnect() {}, onDrain() {}, onData() {}, onEnd() {}, onClose() {} };
     const server = this.platform.network.connect(
       target,
       {},
       {
-        ...inert,
+        ...IGNORING_HANDLER,
         onConnect: () => there.open(),
         onData: (chunk) => back.push(chunk),
         onEnd: () => back.push(null),
@@ -231,7 +231,7 @@ export class FaultNetwork {
       there.push(null);
     };
     accepted.handler = {
-      ...inert,
+      ...IGNORING_HANDLER,
       onData: (chunk) => there.push(tap?.fromClient(chunk) ?? chunk),
       onEnd,
       onClose: onEnd,

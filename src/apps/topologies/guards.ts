@@ -4,7 +4,7 @@ import { valueOf } from './saved-configuration.js';
 import type { Engine } from './programs.js';
 import type { TopologySettings } from './topology.js';
 
-const GUARDS = 'data-loss-guards';
+export const GUARDS = 'data-loss-guards';
 
 type Settings = Pick<TopologySettings, 'hasGuards' | 'isDurable'>;
 

@@ -1,5 +1,5 @@
 /** Checks whether a topology is ready. Each function returns the first problem as text, or null. */
-import { fieldsOf, type Reply } from '../../client/reply.js';
+import { elementsOf, fieldsOf, type Reply } from '../../client/reply.js';
 import type { Member } from './member.js';
 
 /** Checks that every replica is in sync with the master, on both sides. */
@@ -8,12 +8,12 @@ export async function replicationProblem(
   replicas: readonly Member[],
 ): Promise<string | null> {
   for (const replica of replicas) {
-    const [role, , port, state] = listOf(await replica.call('ROLE'));
+    const [role, , port, state] = elementsOf(await replica.call('ROLE'));
     if (role !== 'slave' || port !== master.address.port || state !== 'connected') {
       return `${replica.name} is ${String(role)} of port ${String(port)}, ${String(state)}`;
     }
   }
-  const [role, , attached] = listOf(await master.call('ROLE'));
+  const [role, , attached] = elementsOf(await master.call('ROLE'));
   if (role !== 'master') return `${master.name} is ${String(role)}`;
   const count = Array.isArray(attached) ? attached.length : 0;
   return count === replicas.length ? null : `${master.name} has ${count} of ${replicas.length} replicas`;
@@ -36,8 +36,8 @@ export async function sentinelProblem(sentinel: Member, expected: ExpectedTopolo
   ]);
   return (
     unhealthy(sentinel, [master], 1, 'master') ??
-    unhealthy(sentinel, listOf(replicas), expected.replicas, 'slave') ??
-    unhealthy(sentinel, listOf(sentinels), expected.sentinels - 1, 'sentinel')
+    unhealthy(sentinel, elementsOf(replicas), expected.replicas, 'slave') ??
+    unhealthy(sentinel, elementsOf(sentinels), expected.sentinels - 1, 'sentinel')
   );
 }
 
@@ -60,8 +60,4 @@ function unhealthy(
     }
   }
   return null;
-}
-
-function listOf(reply: Reply): readonly Reply[] {
-  return Array.isArray(reply) ? reply : [];
 }

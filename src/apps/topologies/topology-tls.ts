@@ -2,6 +2,7 @@
  * TLS for a topology of local processes: its generated certificates, the directives for its members, and the options for its clients. All
  * members share one certificate. The files are in the subdirectory `tls` of the topology's directory.
  */
+import { DAY_MS } from '../../base/platform/units.js';
 import type { ClientPlatform } from '../../client/connection.js';
 import { tlsNetwork } from '../../client/tls-network.js';
 import { makeLocalCertificates } from '../../base/platform/node/certificates/local-certificates.js';
@@ -20,7 +21,6 @@ export interface TlsCertificates {
   key: string;
 }
 
-const DAY_MS = 24 * 3600 * 1000;
 const VALID_DAYS = 365;
 /** Certificates of an earlier run are used again if they are valid for at least this time. */
 const MIN_REMAINING_DAYS = 30;

@@ -1,5 +1,5 @@
 /** Formats text and tables for a terminal of 80 columns. Pure. */
-import { maxOf } from '../../base/platform/arrays.js';
+import { maxOf, sum } from '../../base/platform/arrays.js';
 
 export const COLUMNS = 80;
 /** Between the columns of a table. */
@@ -60,7 +60,7 @@ export function wrappedTable(rows: Rows, isRightAligned: (column: number) => boo
   const widths = columnWidths(rows, (cell) => cell.split('\n'));
   const minWidths = columnWidths(rows, (cell) => cell.split(/[ \n]/));
   const available = COLUMNS - GAP.length * (widths.length - 1);
-  for (let excess = widths.reduce((sum, width) => sum + width, 0) - available; excess > 0; excess--) {
+  for (let excess = sum(widths) - available; excess > 0; excess--) {
     const spare = widths.map((width, column) => (width > minWidths[column] ? width : 0));
     const widest = maxOf(spare);
     if (widest === 0) break;

@@ -3,12 +3,12 @@
  *
  * Computed with the proleptic Gregorian calendar. The platform provides the offset of local time.
  */
+import { DAY_MS } from '../platform/units.js';
 
 export type TimestampFormat = 'legacy' | 'iso8601' | 'milliseconds';
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'] as const;
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 const DAYS_PER_ERA = 146_097;
 const DAYS_FROM_MARCH_0000_TO_1970 = 719_468;
 

@@ -4,7 +4,8 @@
  * Each direction has a window, as in TCP: the sender may send as many bytes as it has credit, and the receiver returns credit for the bytes
  * that its owner has consumed. So the link itself is always read, and a paused connection blocks no other.
  */
-import type { Connection, ConnectionHandler } from '../platform/platform.js';
+import { IGNORING_HANDLER } from '../platform/ignoring-handler.js';
+import type { Connection } from '../platform/platform.js';
 import { ReorderBuffer } from './reorder-buffer.js';
 import { MAX_WINDOW_BYTES, POSITION_MASK } from './frames.js';
 import { Inbox } from './inbox.js';
@@ -16,15 +17,6 @@ import { subflowIndexFor, type Subflow } from './subflow.js';
  * connections.
  */
 const WINDOW_GROWTH_MS = 50;
-
-/** The handler until the owner has set its own. */
-export const NO_OWNER: ConnectionHandler = {
-  onConnect() {},
-  onData() {},
-  onDrain() {},
-  onEnd() {},
-  onClose() {},
-};
 
 const enum Phase {
   Open,
@@ -38,7 +30,7 @@ const enum Phase {
 }
 
 export class VirtualConnection implements Connection {
-  handler = NO_OWNER;
+  handler = IGNORING_HANDLER;
   /** Output that waits for credit, or for its turn on a congested link. */
   bufferedBytes = 0;
   private phase = Phase.Open;

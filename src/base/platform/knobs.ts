@@ -3,8 +3,9 @@
  * defaults. The simulator shrinks a random subset for each seed, so that small values reach those paths
  * (test/simulator/plan/families/knobs.ts).
  */
+import { MIB } from './units.js';
+
 const KIB = 1024;
-const MIB = 1024 * KIB;
 
 const DEFAULTS = {
   /** Commands, values and replies from this size on lie in shared buffers (base/resp/shared-buffer.ts). */

@@ -1,5 +1,5 @@
 /** The texts of LATENCY GRAPH and LATENCY DOCTOR. */
-import { maxOf, minOf } from '../../base/platform/arrays.js';
+import { maxOf, minOf, sum } from '../../base/platform/arrays.js';
 import type { LatencyEvent, LatencySample } from '../server/statistics/latency-monitor.js';
 
 const GRAPH_WIDTH = 80;
@@ -83,5 +83,5 @@ function advice(events: ReadonlyMap<string, LatencyEvent>): string {
 }
 
 function meanOf(numbers: readonly number[]): number {
-  return numbers.length === 0 ? 0 : numbers.reduce((sum, number) => sum + number, 0) / numbers.length;
+  return numbers.length === 0 ? 0 : sum(numbers) / numbers.length;
 }

@@ -28,7 +28,7 @@ const WRITING_FAILED = 'IOERR error or timeout writing to target instance';
 const READING_FAILED = 'IOERR error or timeout reading to target instance';
 /** The errors of RESTORE for a version or a type that the target does not know. */
 const UNREADABLE_PAYLOAD = /^ERR (DUMP payload version|Bad data format)/;
-const SHUTTING_DOWN = 'ERR Server is shutting down, not all keys were moved';
+export const SHUTTING_DOWN = 'ERR Server is shutting down, not all keys were moved';
 
 export class KeyTransfer implements LinkUser {
   private readonly sender: KeySender;

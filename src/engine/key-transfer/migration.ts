@@ -16,12 +16,11 @@ import { credentialsOf } from './peer-credentials.js';
 import { DEFAULT_TIMEOUT_MS, parseRequest, secretPositions, type MigrateRequest } from './request.js';
 import { RestoreMessages } from './restore-messages.js';
 import type { MigrationContext } from './key-sender.js';
-import { KeyTransfer } from './key-transfer.js';
+import { KeyTransfer, SHUTTING_DOWN } from './key-transfer.js';
 
 const CANNOT_WAIT = 'ERR MIGRATE waits for the target, which is not possible here';
 const ROLE_CHANGED =
   'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)';
-const SHUTTING_DOWN = 'ERR Server is shutting down, not all keys were moved';
 
 export class Migration {
   private readonly transfers = new Set<KeyTransfer>();

@@ -133,6 +133,6 @@ export class KnownAddresses {
   }
 }
 
-function hostOf(name: MemberName): string {
+export function hostOf(name: MemberName): string {
   return addressOf(name, 'clients').host;
 }

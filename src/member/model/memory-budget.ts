@@ -1,8 +1,8 @@
 /** Divides a member's memory among the data and the buffers of its servers. Explicit settings override the results. Pure. */
 import * as v from 'valibot';
 import { count, type Shaped } from '../../base/platform/json-schemas.js';
+import { MIB } from '../../base/platform/units.js';
 
-const MIB = 1024 * 1024;
 /** The memory of an idle member with one server. */
 const IDLE_BYTES = 220 * MIB;
 /** The memory that each additional idle server of a member needs. */

@@ -1,6 +1,7 @@
 /**
  * Divides the file descriptors and the memory of a member process among its ports, so that no kind of connection can exhaust them. Pure.
  */
+import { MIB } from '../../base/platform/units.js';
 
 export interface ProcessLimits {
   /** Each client of the proxy takes two descriptors. */
@@ -16,7 +17,6 @@ export interface ProcessLimits {
   readonly firstReservedDescriptor: number;
 }
 
-const MIB = 1024 * 1024;
 /** The descriptors reserved for Node itself, files, the pipes of child processes, and the links to servers and other members. */
 const INTERNAL_DESCRIPTORS = 96;
 /** The share of the internal descriptors for links to further shards. An unsharded group uses them for Sentinel clients instead. */

@@ -1,6 +1,5 @@
 /** The identities of a side's dataset and of the copies in the target, in the form that `compareDatasets` takes. */
 import { parseJson } from '../../base/platform/json-schemas.js';
-import { rangesOf } from '../../client/cluster-nodes.js';
 import type { MigrationRecord } from '../../instance/migration/migration-record.js';
 import {
   identityShape,
@@ -9,7 +8,7 @@ import {
   type ShardPosition,
 } from '../../replication/dataset/identity.js';
 import { identityInInfo } from '../../replication/dataset/info-fields.js';
-import { isNode, type ServerState } from '../backup/taking/server-state.js';
+import { slotsOf } from '../backup/taking/source-identity.js';
 import type { Shards, MigrationSide } from './migration-side.js';
 import { parsePosition, type StreamPosition } from './target/positions.js';
 
@@ -68,8 +67,4 @@ export function historyUpTo({
   lastWriteOffset = offset,
 }: Omit<StreamPosition, 'database'>): Pick<ShardPosition, 'histories' | 'writesEnd'> {
   return { histories: [{ replid, end: offset + 1 }], writesEnd: { replid, end: lastWriteOffset + 1 } };
-}
-
-function slotsOf(master: ServerState): ShardPosition['slots'] {
-  return isNode(master) ? rangesOf(master.myself).map(({ first, last }) => [first, last]) : null;
 }

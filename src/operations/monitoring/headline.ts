@@ -1,10 +1,9 @@
 /** Composes the sentences of `vedette status` and of the dashboard, without repeating any. Pure, and browsers run it too. */
 import { formatTimestamp } from '../../base/log/timestamp.js';
+import { DAY_MS } from '../../base/platform/units.js';
 import { enumerated, formatDuration, joinedSentences, listed, sentencesOf } from '../../base/text/format.js';
 import type { Fact } from './model/facts/fact.js';
 import type { Cause, FindingCode, GroupStatus, MigrationStatus, Status } from './model/status.js';
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** The findings about the design of a deployment, which may be intended, and not about something that is broken. */
 const DESIGN_FINDINGS: readonly FindingCode[] = [

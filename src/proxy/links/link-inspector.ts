@@ -2,7 +2,7 @@
  * Queries a server for the status of clients' links, on the proxy's control connection: a Vedette server with SESSION LINKS, others with
  * CLIENT LIST. The requests of all clients are batched.
  */
-import { ReplyError, type Reply } from '../../client/reply.js';
+import { isDenial, type Reply } from '../../client/reply.js';
 import type { ProxyContext } from '../context.js';
 import type { ServerIncarnation, WatchedServer } from '../servers/watched-server.js';
 import type { LinkStatus, ServerEvidence } from './link-diagnosis.js';
@@ -151,11 +151,6 @@ export class LinkInspector {
   private nowMs(): number {
     return this.context.platform.clock.monotonicMs();
   }
-}
-
-/** Whether the server does not know the command, or does not permit it. */
-function isDenial(reply: Reply): reply is ReplyError {
-  return reply instanceof ReplyError && (reply.code === 'ERR' || reply.code === 'NOPERM');
 }
 
 function statusInLinks(entry: Reply | undefined): LinkStatus {

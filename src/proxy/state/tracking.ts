@@ -8,7 +8,7 @@ import type { ServerIncarnation, WatchedServer } from '../servers/watched-server
 import type { ConnectionState } from './connection-state.js';
 
 export const INVALIDATION_CHANNEL = '__redis__:invalidate';
-const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
+export const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
 const FLUSH_MESSAGE = encodeReply(
   `*3\r\n$7\r\nmessage\r\n$${INVALIDATION_CHANNEL.length}\r\n${INVALIDATION_CHANNEL}\r\n$-1`,
 );

@@ -8,9 +8,9 @@ import type { Client } from '../../engine/server/clients/client.js';
 import { GateRank, type Gate } from '../../engine/server/dispatch/gates.js';
 import { revealsData } from '../../engine/server/clients/plain-replies.js';
 import type { Server } from '../../engine/server/server.js';
+import { READONLY } from '../role-gates.js';
 import { isSentinel } from './acknowledgement-gate.js';
 
-const READONLY = "READONLY You can't write against a read only replica.";
 const NOTLEADING = 'NOTLEADING This server is not the master any more.';
 
 /**

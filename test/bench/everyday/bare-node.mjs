@@ -6,7 +6,7 @@
  *   bare-node.mjs master|proxy PORT NEXT_PORT
  */
 import { openSync, writeSync } from 'node:fs';
-import { NO_OWNER_YET } from '../../../dist/base/platform/node/connection.js';
+import { IGNORING_HANDLER } from '../../../dist/base/platform/ignoring-handler.js';
 import { NodeNetwork } from '../../../dist/base/platform/node/network.js';
 
 const [role, port, nextPort] = process.argv.slice(2);
@@ -26,7 +26,7 @@ function onReplies({ length }) {
 
 const next =
   nextPort &&
-  network.connect(addressOf(nextPort), { writesDirectly: true }, { ...NO_OWNER_YET, onData: onReplies });
+  network.connect(addressOf(nextPort), { writesDirectly: true }, { ...IGNORING_HANDLER, onData: onReplies });
 
 function onCommands(connection, chunk) {
   const { length } = chunk;
@@ -48,7 +48,7 @@ function onCommands(connection, chunk) {
 
 function accept(connection) {
   const onData = (chunk) => onCommands(connection, chunk);
-  connection.handler = { ...NO_OWNER_YET, onData, onEnd: () => connection.destroy() };
+  connection.handler = { ...IGNORING_HANDLER, onData, onEnd: () => connection.destroy() };
 }
 
 network.listen(addressOf(port), {}, accept, (error) => {

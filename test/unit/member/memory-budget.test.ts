@@ -1,6 +1,6 @@
 /** A member derives its server's limits from its memory, and its master releases memory before it refuses a write. */
 import { expect, test } from 'vitest';
-import { NO_OWNER } from '../../../src/base/multiplexing/virtual-connection.js';
+import { IGNORING_HANDLER } from '../../../src/base/platform/ignoring-handler.js';
 import { ClientConnection } from '../../../src/client/connection.js';
 import { memoryBudget } from '../../../src/member/model/memory-budget.js';
 import { PASSWORD, type ServedWorld } from '../../simulator/serve/served-world.js';
@@ -129,7 +129,7 @@ test.each([
     const address = { host: world.virtualWorld.host('a').address, port: 16379 };
     const reader = world.virtualWorld
       .createProcess('reader')
-      .network.connect(address, {}, { ...NO_OWNER, onData: () => reader.pause() });
+      .network.connect(address, {}, { ...IGNORING_HANDLER, onData: () => reader.pause() });
     world.advance(10);
     reader.write(Buffer.from(`AUTH ${PASSWORD}\r\n${'GET page:0\r\n'.repeat(60)}`));
     const replies = new Set<unknown>();

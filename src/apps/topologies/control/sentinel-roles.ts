@@ -1,5 +1,5 @@
 /** The roles in a topology with sentinels. The master is the server that most running sentinels name. */
-import { fieldsOf, type Reply } from '../../../client/reply.js';
+import { elementsOf, fieldsOf, type Reply } from '../../../client/reply.js';
 import { maxOf } from '../../../base/platform/arrays.js';
 import { majorityOf } from '../../../failover/vote-count.js';
 import { acknowledgingProblem, membershipProblem } from '../durability.js';
@@ -7,7 +7,7 @@ import { LabError } from '../errors.js';
 import type { Member } from '../member.js';
 import { replicationProblem, sentinelProblem } from '../readiness.js';
 import type { SentinelTopology } from '../sentinel-topology.js';
-import { lagOf, listOf } from './replica-lag.js';
+import { lagOf } from './replica-lag.js';
 import { flushMasters, running, type Roles } from './roles.js';
 
 export class SentinelRoles implements Roles {
@@ -40,7 +40,7 @@ export class SentinelRoles implements Roles {
     if (master === this.known.master && epoch === this.known.epoch)
       return `the master is still ${master.name}`;
     if (master.state !== 'running') return `the master ${master.name} is ${master.state}`;
-    const [role] = listOf(await master.call('ROLE'));
+    const [role] = elementsOf(await master.call('ROLE'));
     if (role !== 'master') return `${master.name} is ${String(role)}`;
     return (await acknowledgingProblem(master)) ?? master;
   }
@@ -107,8 +107,8 @@ export class SentinelRoles implements Roles {
     const others = sentinels.filter((other) => other !== sentinel);
     return (
       firstUnhealthy(sentinel, [asMaster], [master], 'master') ??
-      firstUnhealthy(sentinel, listOf(asReplicas), replicas, 'slave') ??
-      firstUnhealthy(sentinel, listOf(asSentinels), others, 'sentinel')
+      firstUnhealthy(sentinel, elementsOf(asReplicas), replicas, 'slave') ??
+      firstUnhealthy(sentinel, elementsOf(asSentinels), others, 'sentinel')
     );
   }
 
@@ -123,7 +123,7 @@ export class SentinelRoles implements Roles {
           sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', masterName),
           inner.epochOf(sentinel),
         ]);
-        const port = Number(listOf(reply)[1]);
+        const port = Number(elementsOf(reply)[1]);
         const master = inner.servers.find(({ announced }) => announced.port === port);
         return { master, epoch };
       }),

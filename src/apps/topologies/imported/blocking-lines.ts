@@ -1,7 +1,6 @@
 /** Finds the lines of the user's files that keep a topology from starting, from failing over, or from accepting writes. */
-import { fieldsOf } from '../../../client/reply.js';
+import { elementsOf, fieldsOf } from '../../../client/reply.js';
 import { quoteArg, toLowerAscii } from '../../../base/resp/ascii.js';
-import { listOf } from '../control/replica-lag.js';
 import { running } from '../control/roles.js';
 import { LabError } from '../errors.js';
 import type { Member } from '../member.js';
@@ -70,7 +69,7 @@ export async function withBlockingLines(
 }
 
 async function denialsOf(member: Member): Promise<Denial[]> {
-  return listOf(await member.call('ACL', 'LOG')).map((entry) => {
+  return elementsOf(await member.call('ACL', 'LOG')).map((entry) => {
     const field = (name: string): string => fieldsOf(entry)?.get(name) ?? '';
     return {
       role: member.role,

@@ -6,16 +6,10 @@
  * is connected and both sockets have SO_REUSEADDR, which libuv and Redis set. So one connection from each port is
  * enough. Other systems use ports from 49152 on for outgoing connections, so there is nothing to do there.
  */
-import type { Connection, ConnectionHandler, Listener, Platform } from '../../../base/platform/platform.js';
+import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
+import type { Connection, Listener, Platform } from '../../../base/platform/platform.js';
 
 const HOST = '127.0.0.1';
-const INERT: ConnectionHandler = {
-  onConnect: () => undefined,
-  onData: () => undefined,
-  onDrain: () => undefined,
-  onEnd: () => undefined,
-  onClose: () => undefined,
-};
 
 export class HeldPorts {
   private readonly connections: Connection[] = [];
@@ -56,7 +50,7 @@ export class HeldPorts {
   private listen(): Promise<Listener> {
     return new Promise((resolve, reject) => {
       const accept = (connection: Connection): void => {
-        connection.handler = INERT;
+        connection.handler = IGNORING_HANDLER;
       };
       this.platform.network.listen({ host: HOST, port: 0 }, {}, accept, (error, listener) => {
         if (listener === null) reject(error!);
@@ -70,7 +64,7 @@ export class HeldPorts {
       const connection = this.platform.network.connect(
         { host: HOST, port },
         { sourceAddress: HOST, sourcePort },
-        { ...INERT, onConnect: () => resolve(true), onClose: () => resolve(false) },
+        { ...IGNORING_HANDLER, onConnect: () => resolve(true), onClose: () => resolve(false) },
       );
       this.connections.push(connection);
     });

@@ -1,5 +1,5 @@
 /** `--stat`: prints a line of statistics from INFO every second. */
-import { fieldsOfValue, infoFields, type InfoFields } from '../../../client/info.js';
+import { infoFields, keyCountIn, type InfoFields } from '../../../client/info.js';
 import { textFromBytes } from '../../../base/resp/ascii.js';
 import { CliError } from '../errors.js';
 import { humanBytes } from './number-format.js';
@@ -32,7 +32,7 @@ export const stat: Mode = async (context) => {
 function statLine(info: InfoFields, newRequests: number): string {
   const requests = infoNumber(info, 'total_commands_processed');
   return [
-    String(keyCount(info)).padEnd(11),
+    String(keyCountIn(info)).padEnd(11),
     humanBytes(infoNumber(info, 'used_memory')).padEnd(8),
     ` ${String(infoNumber(info, 'connected_clients')).padEnd(8)}`,
     String(infoNumber(info, 'blocked_clients')).padEnd(8),
@@ -49,11 +49,6 @@ function background(info: InfoFields): string {
   if (infoNumber(info, 'rdb_bgsave_in_progress') !== 0) work.push('SAVE');
   if (infoNumber(info, 'aof_rewrite_in_progress') !== 0) work.push('AOF');
   return work.join('+');
-}
-
-function keyCount(info: InfoFields): number {
-  const databases = [...info].filter(([name]) => /^db[0-9]+$/.test(name));
-  return databases.reduce((sum, [, value]) => sum + Number(fieldsOfValue(value).get('keys')), 0);
 }
 
 /** Returns 0 for a missing field. */

@@ -1,8 +1,8 @@
 /** The name of a column (one topology of one engine), and statistics over all its trials. Pure. */
-import { minOf } from '../../../base/platform/arrays.js';
+import { minOf, sum } from '../../../base/platform/arrays.js';
 import type { ColumnResults, CompareResults, LatencyPoint, Phase, TrialResult } from './results.js';
 import type { NamedEngine } from './settings.js';
-import { median, sum, worst } from './statistics.js';
+import { median, worst } from './statistics.js';
 
 export interface Spread {
   readonly median: number;

@@ -1,4 +1,5 @@
 /** `vedette compare`: runs the trials, and reports the results on the terminal and in files. */
+import { sum } from '../../../base/platform/arrays.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { counted } from '../../../base/text/format.js';
@@ -18,7 +19,6 @@ import { parseResults } from './results-file.js';
 import type { CompareResults } from './results.js';
 import { planOf, runComparison } from './run.js';
 import type { CompareSettings, Limits } from './settings.js';
-import { sum } from './statistics.js';
 import { Interrupted } from './trial/interruption.js';
 import { exitStatusOf } from './verdict/scorecard.js';
 

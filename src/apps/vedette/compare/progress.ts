@@ -2,10 +2,10 @@
  * Shows the progress and the remaining time of the trials. On a terminal one line is redrawn every second; elsewhere
  * each trial prints a line when it begins.
  */
+import { sum } from '../../../base/platform/arrays.js';
 import type { Platform, Timer } from '../../../base/platform/platform.js';
 import type { Terminal } from '../../../base/platform/terminal.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
-import { sum } from './statistics.js';
 
 const BAR_WIDTH = 24;
 const REDRAW_INTERVAL_MS = 1000;

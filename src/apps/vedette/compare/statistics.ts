@@ -11,10 +11,6 @@ export function worst(numbers: readonly number[]): number | null {
   return numbers.length === 0 ? null : numbers.reduce((max, each) => Math.max(max, each));
 }
 
-export function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0);
-}
-
 /** Rounds to a tenth of a millisecond, because the clocks of different processes are not more precise. */
 export function rounded(ms: number): number {
   return Math.round(ms * 10) / 10;

@@ -1,4 +1,5 @@
 /** Reads the slots and the memory of each shard from its current master. */
+import { sum } from '../../../base/platform/arrays.js';
 import { isError } from '../../../base/platform/is-error.js';
 import { SLOT_COUNT } from '../../../base/resp/key-slot.js';
 import { formatAddress, type HostAndPort } from '../../../client/address.js';
@@ -77,7 +78,7 @@ export class ShardMasters {
     const { dataBytes, ...memory } = memoryIn(infoFields(info));
     const keyCounts = keyCountsIn(statistics);
     // Servers count keys by slot, but not bytes. The target's own check covers an estimate that is too low.
-    const keyCount = [...keyCounts.values()].reduce((sum, count) => sum + count, 0);
+    const keyCount = sum(keyCounts.values());
     const bytesPerKey = dataBytes / Math.max(1, keyCount);
     const slots = [...SlotSet.ofRanges(rangesOf(myself))];
     return {

@@ -1,5 +1,6 @@
 /** Makes the settings of a member from its flags, and names each mistake in them. */
 import { join } from 'node:path';
+import { MIB } from '../../../base/platform/units.js';
 import { readSecrets } from '../../vedette-cli/logins.js';
 import { PasswordFileError } from '../../../base/config/password-file.js';
 import { credentialsFromText } from '../../../client/credentials.js';
@@ -45,7 +46,6 @@ import { listenTlsFor } from '../listen-tls.js';
 import { proxySettings } from '../proxy-flags.js';
 import type { ServeFlags } from './serve-flags.js';
 
-const MIB = 1024 * 1024;
 /** The memory reserved for the continuous backup process of `--backup`, which any member may have to run. */
 const BACKUP_BYTES = 160 * MIB;
 

@@ -12,15 +12,11 @@ import {
   isWildcard,
 } from '../../../base/platform/numeric-address.js';
 import type { Platform } from '../../../base/platform/platform.js';
+import { hostOf } from '../../../member/addresses/known-addresses.js';
 import { hostsForName } from '../../../member/addresses/listening.js';
 import { savedName } from '../../../member/directory/member-directory.js';
 import { ServeError } from '../../../member/model/errors.js';
-import {
-  addressOf,
-  parseMemberName,
-  type MemberList,
-  type MemberName,
-} from '../../../member/model/member-list.js';
+import { parseMemberName, type MemberList, type MemberName } from '../../../member/model/member-list.js';
 import { waiting } from '../../../member/model/conditions.js';
 import { ConditionLog } from '../../../member/condition-log.js';
 import { listeningError } from './port-checks.js';
@@ -239,10 +235,6 @@ async function isAnyRemote(platform: Platform, { names }: MemberList): Promise<b
 
 function splitAddresses(text: string): string[] {
   return text.split(/[\s,]+/).flatMap((word) => (word === '' ? [] : [word.replace(/^\[(.*)\]$/, '$1')]));
-}
-
-function hostOf(name: MemberName): string {
-  return addressOf(name, 'clients').host;
 }
 
 /** Empty if the name does not resolve. */

@@ -1,7 +1,8 @@
 /**
  * The directory of `vedette up --dir`. Only one run at a time uses it, and the next run continues with its topology.
  */
-import type { ConnectionHandler, Listener, Platform } from '../../../base/platform/platform.js';
+import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
+import type { Listener, Platform } from '../../../base/platform/platform.js';
 import { LabError } from '../../topologies/errors.js';
 
 const LOCK = 'in-use.lock';
@@ -76,7 +77,7 @@ export class PersistentDirectory {
         { path },
         {},
         (peer) => {
-          peer.handler = { ...SILENT };
+          peer.handler = { ...IGNORING_HANDLER };
           peer.write(Buffer.from(token));
           peer.end();
         },
@@ -98,7 +99,7 @@ export class PersistentDirectory {
         { path },
         {},
         {
-          ...SILENT,
+          ...IGNORING_HANDLER,
           onConnect: () => (response = ''),
           onData: (chunk) => (response = (response ?? '') + chunk.toString('latin1')),
           onEnd: () => connection.end(),
@@ -112,11 +113,3 @@ export class PersistentDirectory {
     return new LabError('DIRECTORY_IN_USE', `${this.path} is in use by another vedette up`);
   }
 }
-
-const SILENT: ConnectionHandler = {
-  onConnect: () => undefined,
-  onData: () => undefined,
-  onDrain: () => undefined,
-  onEnd: () => undefined,
-  onClose: () => undefined,
-};

@@ -3,11 +3,10 @@
  * the files of those servers load and their tools can use CONFIG GET.
  */
 
+import { MIB } from '../../platform/units.js';
 import { refused, type Directive, type DirectiveTable } from '../directive.js';
 import { bindAddresses, someOf } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, memory, optionalText, text, yesNo } from '../value-types.js';
-
-const MIB = 1024 * 1024;
 
 const none = { effect: 'none', isRecent: true } as const;
 const hidden = { ...none, hidden: true } as const;

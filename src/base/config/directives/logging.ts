@@ -1,10 +1,9 @@
 /** Directives for the log, the logs of commands and latency measurements. */
 
+import { MIB } from '../../platform/units.js';
 import type { DirectiveTable } from '../directive.js';
 import { percentiles } from '../special-types.js';
 import { INT_MAX, SAFE_MAX, choice, integer, text, yesNo } from '../value-types.js';
-
-const MIB = 1024 * 1024;
 
 export const loggingDirectives = {
   loglevel: choice(['debug', 'verbose', 'notice', 'warning', 'nothing'], 'notice'),

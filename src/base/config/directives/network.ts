@@ -1,5 +1,6 @@
 /** Directives for listening, connections and their limits. */
 
+import { MIB } from '../../platform/units.js';
 import type { DirectiveTable } from '../directive.js';
 import { bindAddresses, outputBufferLimits } from '../special-types.js';
 import {
@@ -13,8 +14,6 @@ import {
   optionalText,
   yesNo,
 } from '../value-types.js';
-
-const MIB = 1024 * 1024;
 
 export const networkDirectives = {
   bind: bindAddresses(['*', '-::*']),

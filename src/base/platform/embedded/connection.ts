@@ -7,6 +7,7 @@
  * has died, because they count as bytes in the kernel. While the process is stopped or the link is cut, the real
  * connection is not read, so that the sender's writes back up as with a real fault.
  */
+import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, Timer } from '../platform.js';
 import { systemError } from '../virtual/system-error.js';
 import type { EmbeddedLinks } from './embedded-links.js';
@@ -26,13 +27,6 @@ export interface ConnectionOwner {
 /** Opens the real connection. */
 export type Begin = (handler: ConnectionHandler) => Connection;
 
-const NO_OWNER_YET: ConnectionHandler = {
-  onConnect() {},
-  onData() {},
-  onDrain() {},
-  onEnd() {},
-  onClose() {},
-};
 /** Bytes that a kernel accepts from a process while the peer reads nothing. */
 const SOCKET_BUFFER_BYTES = 256 * 1024;
 /** Linux's limits with its default settings (tcp_syn_retries 6, tcp_retries2 15). */
@@ -105,7 +99,7 @@ export class EmbeddedConnection implements Connection {
 
   /** A connection that the kernel accepted for the process. */
   static accept(owner: ConnectionOwner, links: EmbeddedLinks, accepted: Connection): EmbeddedConnection {
-    const connection = new EmbeddedConnection(owner, links, NO_OWNER_YET, null, (handler) => {
+    const connection = new EmbeddedConnection(owner, links, IGNORING_HANDLER, null, (handler) => {
       accepted.handler = handler;
       return accepted;
     });

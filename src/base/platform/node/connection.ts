@@ -10,6 +10,7 @@
  */
 import { writeSync, writevSync } from 'node:fs';
 import { type OnReadOpts, Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from 'node:net';
+import { IGNORING_HANDLER } from '../ignoring-handler.js';
 import type { Address, Connection, ConnectionHandler, ConnectOptions } from '../platform.js';
 import type { ReadBuffer } from './read-buffer.js';
 import { readToTheEnd } from './read-before-close.js';
@@ -45,15 +46,6 @@ interface SocketOptions extends SocketConstructorOpts {
   readonly writableHighWaterMark: number;
 }
 
-/** The handler until the owner has set its own, which it does before the first event. */
-export const NO_OWNER_YET: ConnectionHandler = {
-  onConnect() {},
-  onData() {},
-  onDrain() {},
-  onEnd() {},
-  onClose() {},
-};
-
 /**
  * Wraps a connection that a server (made with `pauseOnConnect` and `noDelay`) has accepted.
  * @param localPath the path of the listening Unix socket, or null for TCP
@@ -66,7 +58,7 @@ export function acceptConnection(
   // `onread` can only be given to a new socket, so the handle is moved to one. The old socket, now without a handle, is
   // destroyed to keep the server's count of open connections right.
   const handle = detachHandle(accepted);
-  const connection = new NodeConnection(NO_OWNER_YET, readBuffer, localPath, (onread) => {
+  const connection = new NodeConnection(IGNORING_HANDLER, readBuffer, localPath, (onread) => {
     return new Socket({ ...socketOptions(onread), handle, readable: true, writable: true } as SocketOptions);
   });
   if (HAS_SYSTEM_DESCRIPTORS) connection.directDescriptor = connection.descriptor;

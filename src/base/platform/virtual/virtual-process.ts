@@ -20,6 +20,7 @@ import type {
 import { NodeHashing } from '../node/hashing.js';
 import { NodeTlsChecks } from '../node/tls/checks.js';
 import type { TlsChecks } from '../tls.js';
+import { MIB } from '../units.js';
 import { isAfterExitOf, ProcessDisk, type DiskOwner } from './disk/process-disk.js';
 import { Phase } from './event-queue.js';
 import type { VirtualHost } from './host.js';
@@ -62,12 +63,11 @@ export type ProcessState =
   | { readonly kind: 'killed'; readonly signal: NodeJS.Signals }
   | { readonly kind: 'lost power' };
 
-const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEMORY: MemoryFigures = {
-  residentBytes: 64 * MEGABYTE,
-  heapUsedBytes: 16 * MEGABYTE,
-  heapLimitBytes: 4096 * MEGABYTE,
-  machineBytes: 8192 * MEGABYTE,
+  residentBytes: 64 * MIB,
+  heapUsedBytes: 16 * MIB,
+  heapLimitBytes: 4096 * MIB,
+  machineBytes: 8192 * MIB,
   containerBytes: Infinity,
 };
 /** 0, 1 and 2 are the standard streams. */

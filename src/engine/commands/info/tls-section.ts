@@ -1,9 +1,8 @@
 /** The INFO section about TLS: which certificates are in use, and until when they are valid. Not in Redis. */
+import { DAY_MS } from '../../../base/platform/units.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { InfoSection } from '../../server/info.js';
 import type { Server } from '../../server/server.js';
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 export function tlsSection(server: Server): InfoSection {
   return {

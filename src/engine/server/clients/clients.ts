@@ -1,6 +1,7 @@
 /** The clients of a server: accepting, limits, closing, and their description in CLIENT LIST. */
 import { memoryLimitBytes } from '../../../base/config/memory-limit.js';
 import type { OutputBufferLimit } from '../../../base/config/special-types.js';
+import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
 import type { Connection } from '../../../base/platform/platform.js';
 import { TLS_ON_PLAIN_PORT } from '../../../base/resp/request-decoder.js';
 import { VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
@@ -391,7 +392,7 @@ export class Clients {
   }
 
   private refuse(connection: Connection, text: string): void {
-    connection.handler = REFUSED;
+    connection.handler = IGNORING_HANDLER;
     connection.write(Buffer.from(text, 'latin1'));
     connection.end();
   }
@@ -437,15 +438,6 @@ export function isLocal({ isLocalSocket, remoteAddress }: Connection): boolean {
     remoteAddress === '::1' || remoteAddress.startsWith('127.') || remoteAddress.startsWith('::ffff:127.')
   );
 }
-
-/** The handler of a refused connection ignores all events. */
-const REFUSED = {
-  onConnect: () => undefined,
-  onData: () => undefined,
-  onDrain: () => undefined,
-  onEnd: () => undefined,
-  onClose: () => undefined,
-};
 
 /** `host:port`, with IPv6 in brackets; the path form for Unix sockets. */
 export function addressOf(connection: Connection | null, side: 'remote' | 'local'): string {

@@ -2,12 +2,13 @@
  * The links that proxies share among their clients (src/base/multiplexing/). Each virtual connection on them is accepted like a real one, and
  * inherits nothing from the login of its link. A link itself is no client, so CLIENT KILL and `timeout` spare it.
  */
+import { IGNORING_HANDLER } from '../../../base/platform/ignoring-handler.js';
 import type { Connection, ConnectionHandler, Timer } from '../../../base/platform/platform.js';
 import { encodeCommand } from '../../../base/resp/command-writer.js';
 import { Request } from '../../../base/resp/request.js';
 import { SharedLink, type SharedLinkOwner } from '../../../base/multiplexing/shared-link.js';
 import type { Subflow } from '../../../base/multiplexing/subflow.js';
-import { NO_OWNER, VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
+import { VirtualConnection } from '../../../base/multiplexing/virtual-connection.js';
 import type { User } from '../acl/user.js';
 import type { Server } from '../server.js';
 import type { Client } from './client.js';
@@ -81,7 +82,7 @@ export class SharedLinks {
     if (connection === null || link === undefined) return false;
     const enter = (): void => {
       const subflow = link.join(index, connection);
-      connection.handler = subflow === null ? NO_OWNER : this.handlerOf(link, subflow);
+      connection.handler = subflow === null ? IGNORING_HANDLER : this.handlerOf(link, subflow);
     };
     connection.handler = new LinkUpgradeHandler(client, enter, () => undefined);
     return true;

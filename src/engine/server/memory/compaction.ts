@@ -6,6 +6,7 @@
  * The work of a slice is a number of records or bytes instead of a duration, because in the simulator the time is constant
  * within a step.
  */
+import { MIB } from '../../../base/platform/units.js';
 import type { Keyspace } from '../../../data/keyspace/keyspace.js';
 import {
   blockCounts,
@@ -18,7 +19,6 @@ import { Regions } from '../../../data/keyspace/store/regions.js';
 import type { Timer } from '../../../base/platform/platform.js';
 import type { Server } from '../server.js';
 
-const MIB = 1024 * 1024;
 const RECORDS_PER_SLICE = 2000;
 const VALUES_PER_SLICE = 2000;
 /** A copy to memory that the system has yet to page in takes several times as long as one into a hole. */

@@ -3,15 +3,15 @@
  * output of clients that do not read. All of it can be recreated, or belongs to the client that has caused the shortage.
  */
 import { evictionLimitBytes } from '../../../base/config/memory-limit.js';
+import { MIB } from '../../../base/platform/units.js';
 import type { Server } from '../server.js';
 import type { ProcessMemory } from './process-memory.js';
 import { StalledReaders } from './stalled-readers.js';
 
-const MEGABYTE = 1024 * 1024;
 /** The release begins at this share of the limit, so that it is done before writes are refused. */
 const PRESSURE_SHARE = 0.8;
 /** A member's own process, with its proxy, is in the same container. */
-const MEMBER_PROCESS_BYTES = 90 * MEGABYTE;
+const MEMBER_PROCESS_BYTES = 90 * MIB;
 /** A client is evicted when it has not read for this time. The kernel's buffers hide the progress of a slow reader for seconds. */
 const STALL_MS = 5000;
 /** The stall time while the process is so full that it refuses writes. */

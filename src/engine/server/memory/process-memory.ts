@@ -2,6 +2,7 @@
  * Compares the memory of the whole process with the size at which it dies: the limit of its container or machine, or that of
  * V8's heap. This holds with and without `maxmemory`.
  */
+import { MIB } from '../../../base/platform/units.js';
 import { blockCounts, freePostponedBlocks } from '../../../data/keyspace/store/blocks.js';
 import type { Logger } from '../../../base/log/logger.js';
 import type { MemoryReadings } from '../../../base/platform/platform.js';
@@ -9,7 +10,6 @@ import type { MemoryReadings } from '../../../base/platform/platform.js';
 export const DOES_NOT_FIT =
   'OOM command not allowed because it would exceed the memory limit of the process.';
 
-const MEGABYTE = 1024 * 1024;
 /** Writes are refused above these shares of the limits. The rest is for replies, snapshots and the garbage collector. */
 const RESIDENT_SHARE = 0.85;
 const HEAP_SHARE = 0.92;
@@ -22,14 +22,14 @@ const MIN_READING_BYTES = 256 * 1024;
 /** A collection is worth its time when this share of the limit may have become garbage. */
 const GARBAGE_SHARE = 1 / 8;
 /** With more free memory than this, the writes of a second cannot use it up. */
-const FAR_BYTES = 2048 * MEGABYTE;
+const FAR_BYTES = 2048 * MIB;
 /** The periodic checks between two readings while the limit is far, and between two collections while it is reached. */
 const CHECKS_PER_SECOND = 10;
 /** The maximum and the minimum that a script may hold, as shares of the limit. */
 const MAX_SCRIPT_SHARE = 1 / 4;
 const MIN_SCRIPT_SHARE = 1 / 32;
 /** The rule for sizing in docs/reference/member.md: the idle process, and the factor for `maxmemory`. */
-const IDLE_BYTES = 80 * MEGABYTE;
+const IDLE_BYTES = 80 * MIB;
 const PEAK_FACTOR = 1.3;
 
 export class ProcessMemory {
@@ -202,5 +202,5 @@ export class ProcessMemory {
 }
 
 function megabytes(bytes: number): string {
-  return `${Math.floor(bytes / MEGABYTE)}mb`;
+  return `${Math.floor(bytes / MIB)}mb`;
 }

@@ -1,7 +1,7 @@
 /** Decides when the log warns that a certificate expires. Pure. */
 import type { CertificateDetails } from '../../../base/platform/tls.js';
+import { DAY_MS } from '../../../base/platform/units.js';
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 /** The warning begins at most this long before the expiry, which is long enough for a person to act. */
 const MAX_WARNING_LEAD_MS = 14 * DAY_MS;
 /** Certificates that live for days are renewed by programs, usually when a third of their time is left. */

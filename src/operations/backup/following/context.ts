@@ -1,3 +1,4 @@
+import { HOUR_MS } from '../../../base/platform/units.js';
 import type { Claimant } from '../location-ownership.js';
 import type { FollowerReporter } from './follower-reporter.js';
 
@@ -15,7 +16,6 @@ export interface FollowerContext extends FollowerSettings, Claimant {
   readonly notes: FollowerReporter;
 }
 
-const HOUR_MS = 3_600_000;
 const DEFAULT_KEEP_MS = 7 * 24 * HOUR_MS;
 
 export function followerSettings(

@@ -1,4 +1,5 @@
 /** The numbers of keys of one server. A service may hide them in INFO, which then looks like that of an empty server. */
+import { sum } from '../../../base/platform/arrays.js';
 import { countKeys, keyCountsIn, type InfoFields } from '../../../client/info.js';
 import { itemsOf, textOf, type TargetLink } from '../../backup/restoring/target-link.js';
 import { DENIAL } from '../checking/probes.js';
@@ -54,7 +55,7 @@ export async function countDatabases(link: TargetLink): Promise<ServerKeys> {
     refuse(
       `The databases of ${link.name} are unknown, because INFO lists none, and SELECT does not show them.`,
     );
-  const total = [...byDatabase.values()].reduce((sum, count) => sum + count, 0);
+  const total = sum(byDatabase.values());
   return { byDatabase, total, persistent: total === 0 ? 0 : null };
 }
 

@@ -6,6 +6,7 @@
  */
 import { maxOf } from '../../../base/platform/arrays.js';
 import { formatDuration } from '../../../base/text/format.js';
+import { refusesConfig } from '../model/advice/advice-writer.js';
 import { line } from '../model/advice/step.js';
 import { isolatedWritesMs } from '../model/exposure.js';
 import { allServers } from '../model/findings/rule.js';
@@ -82,10 +83,6 @@ function replicasFirst({ master, replicas }: Group): Server[] {
 
 function hasLogin(server: Peer): boolean {
   return Boolean(settingOf(server, 'masterauth'));
-}
-
-function refusesConfig({ response }: Peer): boolean {
-  return response?.settings.size === 0;
 }
 
 /** Whether all servers support a feature. Adds a note about those that do not. */

@@ -1,10 +1,10 @@
 /** Collects the steps of failovers from all instances, and keeps those of instances that restart. */
 import { formatAddress } from '../../../client/address.js';
+import { elementsOf } from '../../../client/reply.js';
 import { kindOf, STEPS } from '../../../failover/steps.js';
 import { addressIn, fieldsOfMap, numberIn, splitAddress } from '../../../client/reply-text.js';
 import { shardTitle, type Status } from '../model/status.js';
 import type { Probe } from '../reading/probe.js';
-import { elementsOf } from '../reading/instance-queries.js';
 import type { Reading, Readings } from '../reading/reading.js';
 import {
   FAILURE_EVENTS,

@@ -5,14 +5,13 @@
 import type { ClientConnection } from '../../../client/connection.js';
 import { reasonOf } from '../../../client/errors.js';
 import { infoFields, keyCountIn, keyCountsIn } from '../../../client/info.js';
-import { ReplyError, type Reply } from '../../../client/reply.js';
+import { elementsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { delay } from '../../../base/platform/delay.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { nameOfServer, type GroupStatus, type Status } from '../model/status.js';
 import { printable, printableData } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
-import { elementsOf } from '../reading/instance-queries.js';
 import type { Survey } from '../reading/survey.js';
 import type { LargeKey, LargestKeys } from './load.js';
 

@@ -1,12 +1,11 @@
 /** The counters of the servers and proxies at one point in time, and the queries that read them. */
 import { fieldsOfValue } from '../../../client/info.js';
-import { ReplyError, type Reply } from '../../../client/reply.js';
+import { elementsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { isError } from '../../../base/platform/is-error.js';
 import type { ProxyLatencyTracker } from '../../../proxy/latencies.js';
 import type { Status } from '../model/status.js';
 import { fieldsOfLines, numberIn, printableData, type Fields } from '../../../client/reply-text.js';
 import type { Probe } from '../reading/probe.js';
-import { elementsOf } from '../reading/instance-queries.js';
 import type { Survey } from '../reading/survey.js';
 import type { ClientSource } from './load.js';
 

@@ -1,8 +1,8 @@
 /** The outcome of a failover after the loss of some instances, as the files *-election.ts predict it. */
+import { isSuspected } from '../../../client/cluster-nodes.js';
 import type { CheckResult } from '../../../failover/failover-checks.js';
 import { describeRefusal, type Ranking } from '../../../failover/replica-ranking.js';
 import { numberIn } from '../../../client/reply-text.js';
-import { isSuspected } from '../reading/instance-queries.js';
 import { counted, listed } from '../../../base/text/format.js';
 import { busLink } from './facts/links.js';
 import { replicaLogin } from './facts/logins.js';

@@ -5,7 +5,7 @@
 import { rangesOf } from '../../../client/cluster-nodes.js';
 import type { ClientConnection } from '../../../client/connection.js';
 import { ClientError } from '../../../client/errors.js';
-import { ReplyError, type Reply } from '../../../client/reply.js';
+import { elementsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import { CHECK_CODES, type Check } from '../../../failover/failover-checks.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { keySlot } from '../../../base/resp/key-slot.js';
@@ -13,7 +13,7 @@ import { bytesFromText } from '../../../base/resp/ascii.js';
 import type { Denials } from './denials.js';
 import { addressIn, fieldsOfMap, printable } from '../../../client/reply-text.js';
 import type { ProbeOptions } from './probe.js';
-import { elementsOf, type Facts } from './instance-queries.js';
+import type { Facts } from './instance-queries.js';
 import type { InstanceResponse, Checks, ClusterView, WriteDryRun } from './reading.js';
 import { queryPermissions, queryUserWithoutVote, type CommandProber } from './permissions.js';
 

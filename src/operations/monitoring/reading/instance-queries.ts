@@ -1,9 +1,9 @@
 /** The commands that each kind of instance is sent, and their replies as an {@link InstanceResponse}. The commands only read. */
 import { formatAddress } from '../../../client/address.js';
-import { parseNodeLine, type NodeView } from '../../../client/cluster-nodes.js';
+import { isSuspected, parseNodeLine } from '../../../client/cluster-nodes.js';
 import { ClientError } from '../../../client/errors.js';
 import { fieldsOfValue } from '../../../client/info.js';
-import { fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
+import { elementsOf, fieldsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import {
   addressIn,
   fieldsOfLines,
@@ -133,10 +133,6 @@ function clusterView(text: string, info: Fields, atMs: number): ClusterView {
   };
 }
 
-export function isSuspected({ flags }: NodeView): boolean {
-  return flags.has('fail') || flags.has('fail?');
-}
-
 async function querySentinel(request: SendCommand): Promise<Facts> {
   const [infoText, id, list] = await Promise.all([
     request('INFO'),
@@ -183,10 +179,6 @@ async function queryMasterView(request: SendCommand, master: Reply): Promise<Sen
     sentinels: elementsOf(sentinels).map(fieldsOfMap),
     quorumCode: printable(check instanceof ReplyError ? check.code : String(check).split(' ')[0]),
   };
-}
-
-export function elementsOf(reply: Reply): readonly Reply[] {
-  return Array.isArray(reply) ? reply : [];
 }
 
 function textOf(reply: Reply): string {

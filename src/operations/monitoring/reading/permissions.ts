@@ -1,5 +1,5 @@
 /** Asks a server what its users may do: clients, replicas, and the sentinels that cannot check that themselves. */
-import { ReplyError, type Reply } from '../../../client/reply.js';
+import { elementsOf, ReplyError, type Reply } from '../../../client/reply.js';
 import type { CheckResult } from '../../../failover/failover-checks.js';
 import type { Platform } from '../../../base/platform/platform.js';
 import { bytesFromText } from '../../../base/resp/ascii.js';
@@ -12,7 +12,7 @@ import {
   type Fields,
 } from '../../../client/reply-text.js';
 import type { ProbeOptions } from './probe.js';
-import { elementsOf, type Facts } from './instance-queries.js';
+import type { Facts } from './instance-queries.js';
 import type { Refusals, Rejection, Permissions, Subscriber, User } from './reading.js';
 
 /** Sends commands to test permissions. Both methods resolve to the error if the connection fails. */

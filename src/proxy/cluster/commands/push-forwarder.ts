@@ -12,8 +12,9 @@ import { keySlot } from '../../../base/resp/key-slot.js';
 import { Kind } from '../../commands/kinds.js';
 import { elementsOf, isErrorReply, ReplyType } from '../../framing/reply-scanner.js';
 import { closesAtGap, missedMessages } from '../../messages/resubscription.js';
-import { encodeReply, NO_REPLY } from '../../proxy-replies.js';
+import { NO_REPLY } from '../../proxy-replies.js';
 import type { SubscribeCommand } from '../../state/connection-state.js';
+import { FLUSH_PUSH } from '../../state/tracking.js';
 import type { Lane } from '../lanes/lane.js';
 import type { Shard } from '../map/shard.js';
 import { opposite } from '../messages/feed.js';
@@ -23,7 +24,6 @@ import { hasOption } from './connection-settings.js';
 import { NO_COMMAND, type Job, type ShardRequest, type RoutingContext } from './job.js';
 import { aggregate, bulk, CROSS_SLOT, integer, nullReply, textIn } from './replies.js';
 
-const FLUSH_PUSH = encodeReply('>2\r\n$10\r\ninvalidate\r\n_');
 const ORDINARY = ['subscribe', 'psubscribe'] as const;
 
 export class PushForwarder {

@@ -1,5 +1,5 @@
 /** Joins the reports of several masters to that of one server: LATENCY, MEMORY and FUNCTION STATS. Pure. */
-import { maxOf } from '../../../base/platform/arrays.js';
+import { maxOf, sum } from '../../../base/platform/arrays.js';
 import { beginningOf, elementsOf, ReplyType } from '../../framing/reply-scanner.js';
 import { encodeReply } from '../../proxy-replies.js';
 import { aggregate, bulk, integer, integerIn, isNull, textIn } from './replies.js';
@@ -18,7 +18,7 @@ export function joinLatestSamples(replies: Buffer[]): Buffer {
         .sort((a, b) => b[0] - a[0] || b[1] - a[1]);
       const column = (at: number): number[] => samples.map((sample) => sample[at] ?? 0);
       const values = samples[0].map((value, at) =>
-        at < 2 ? value : at === 2 ? maxOf(column(at)) : total(column(at)),
+        at < 2 ? value : at === 2 ? maxOf(column(at)) : sum(column(at)),
       );
       return aggregate([bulk(name), ...values.map(integer)]);
     }),
@@ -37,7 +37,7 @@ export function joinHistories(replies: Buffer[]): Buffer {
 export function joinHistograms(replies: Buffer[]): Buffer {
   return joinMaps(replies, (_, commands) =>
     joinMaps(commands, (field, values) =>
-      field === 'calls' ? integer(total(values.map(integerIn))) : joinBuckets(values),
+      field === 'calls' ? integer(sum(values.map(integerIn))) : joinBuckets(values),
     ),
   );
 }
@@ -47,7 +47,7 @@ function joinBuckets(histograms: Buffer[]): Buffer {
   const rows = histograms.map((histogram) => pairsOf(histogram).map((pair) => pair.map(integerIn)));
   const bounds = [...new Set(rows.flat().map(([bound]) => bound))].sort((a, b) => a - b);
   const countUpTo = (limit: number): number =>
-    total(rows.map((own) => own.findLast(([bound]) => bound <= limit)?.[1] ?? 0));
+    sum(rows.map((own) => own.findLast(([bound]) => bound <= limit)?.[1] ?? 0));
   return mapLike(
     histograms[0],
     bounds.map((bound) => [integer(bound), integer(countUpTo(bound))]),
@@ -62,12 +62,11 @@ export function joinMemoryStatistics(replies: Buffer[]): Buffer {
   return joinMaps(replies, (name, values) => {
     const type: ReplyType = values[0][0];
     if (type === ReplyType.Array || type === ReplyType.Map) return joinMemoryStatistics(values);
-    if (type === ReplyType.Integer && !WEIGHTS.has(name)) return integer(total(values.map(integerIn)));
+    if (type === ReplyType.Integer && !WEIGHTS.has(name)) return integer(sum(values.map(integerIn)));
     const weights = fields
       .filter((own) => own.has(name))
       .map((own) => numberIn(own.get(WEIGHTS.get(name) ?? DEFAULT_WEIGHT) ?? integer(1)));
-    const average =
-      total(values.map((value, at) => numberIn(value) * weights[at])) / Math.max(1, total(weights));
+    const average = sum(values.map((value, at) => numberIn(value) * weights[at])) / Math.max(1, sum(weights));
     if (!Number.isFinite(average)) return values[0];
     if (type === ReplyType.Integer) return integer(Math.floor(average));
     return type === ReplyType.Bulk ? bulk(String(average)) : encodeReply(`,${average}`);
@@ -110,10 +109,6 @@ function mapLike(sample: Buffer, pairs: Buffer[][]): Buffer {
 
 function numberIn(reply: Buffer): number {
   return Number((reply[0] as ReplyType) === ReplyType.Bulk ? textIn(reply) : beginningOf(reply).slice(1));
-}
-
-function total(values: readonly number[]): number {
-  return values.reduce((all, value) => all + value, 0);
 }
 
 function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {

@@ -1,7 +1,6 @@
 /** What the commands of the user's program do, from the server's own reply to COMMAND. Pure. */
-import type { Reply } from '../../../../client/reply.js';
+import { elementsOf, type Reply } from '../../../../client/reply.js';
 import { toLowerAscii, toUpperAscii } from '../../../../base/resp/ascii.js';
-import { listOf } from '../../../topologies/control/replica-lag.js';
 
 export interface CommandFact {
   /** Null for a command that is not about data. */
@@ -31,9 +30,9 @@ export class CommandFacts {
   private readonly byName = new Map<string, { kind: CommandFact['kind']; keyPosition: number }>();
 
   constructor(commands: Reply) {
-    for (const command of listOf(commands)) {
+    for (const command of elementsOf(commands)) {
       this.add(command);
-      for (const subcommand of listOf(listOf(command)[9] ?? null)) this.add(subcommand);
+      for (const subcommand of elementsOf(elementsOf(command)[9] ?? null)) this.add(subcommand);
     }
   }
 
@@ -47,8 +46,8 @@ export class CommandFacts {
   }
 
   private add(command: Reply): void {
-    const [givenName, , givenFlags, firstKey] = listOf(command);
-    const [name, flags] = [String(givenName), listOf(givenFlags)];
+    const [givenName, , givenFlags, firstKey] = elementsOf(command);
+    const [name, flags] = [String(givenName), elementsOf(givenFlags)];
     const isWrite = flags.includes('write') || SCRIPTS.test(name);
     const kind = isWrite ? 'write' : flags.includes('readonly') ? 'read' : null;
     this.byName.set(name, { kind, keyPosition: KEY_POSITIONS.get(name) ?? Number(firstKey) });

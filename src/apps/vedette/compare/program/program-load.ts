@@ -1,5 +1,5 @@
 /** The user's program as the client of a trial. Its connections pass through relays, which record them. */
-import { maxOf } from '../../../../base/platform/arrays.js';
+import { maxOf, sum } from '../../../../base/platform/arrays.js';
 import { delay } from '../../../../base/platform/delay.js';
 import type { HostAndPort } from '../../../../client/address.js';
 import { LabError } from '../../../topologies/errors.js';
@@ -8,7 +8,6 @@ import { findBlockingLines } from '../../../topologies/imported/blocking-lines.j
 import { ReservedPorts } from '../../../topologies/ports/reserved-ports.js';
 import { defaultLimitMs } from '../../../topologies/wait.js';
 import { topologyOf, type Program } from '../settings.js';
-import { sum } from '../statistics.js';
 import { MAJORITY_SIDE, HARNESS_SIDE } from '../trial/faults.js';
 import type { Load, OpenLoad, TrialContext } from '../trial/load.js';
 import type { LoadReport } from '../trial/observation.js';

@@ -1,6 +1,6 @@
 /** Adapts the user's configuration for a trial, and lists all differences for the report. Pure. */
 import { linesWith } from '../../../topologies/configuration.js';
-import { guardSetting } from '../../../topologies/guards.js';
+import { GUARDS, guardSetting } from '../../../topologies/guards.js';
 import { CONTROL_USER, lastValue, type LineArgs } from '../../../topologies/imported/access.js';
 import {
   textOfLines,
@@ -10,8 +10,6 @@ import { memberConfiguration } from '../../up/up-serve.js';
 import { identityOf, nameOfColumn } from '../column-statistics.js';
 import { MARKER_PREFIX } from '../program/traffic.js';
 import { columnsOf, type Column, type CompareSettings } from '../settings.js';
-
-const GUARDS = 'data-loss-guards';
 
 /** Null if the user gave no configuration files. */
 export function configurationOf(

@@ -1,10 +1,9 @@
 /** Judges one trial by the limits, and gives the cause of each failure with the evidence for it. Pure. */
-import { pushAll } from '../../../../base/platform/arrays.js';
+import { pushAll, sum } from '../../../../base/platform/arrays.js';
 import { counted } from '../../../../base/text/format.js';
 import { formatSeconds, uncheckedIn } from '../column-statistics.js';
 import type { Loss, Stuck, TrialResult, Unchecked } from '../results.js';
 import type { Limits } from '../settings.js';
-import { sum } from '../statistics.js';
 
 /** The label of a cell, and the heading in a report. The order is that of a cell's findings: causes before their effects. */
 export const CAUSES = {

@@ -1,11 +1,11 @@
 /** A prefix in a bucket of an S3 server as a storage. It keeps to what AWS, R2, B2, GCS and MinIO have in common. */
 import { createHash } from 'node:crypto';
 import { StorageError, type ByteRange, type Storage } from '../../storage.js';
+import { MIB } from '../../units.js';
 import { notFromS3, S3Failure, S3Requests, ignoringResponses, type S3Platform } from './s3-requests.js';
 
-const MB = 1024 * 1024;
 /** An object is read in blocks, so a broken connection costs one block. */
-const BLOCK_BYTES = 8 * MB;
+const BLOCK_BYTES = 8 * MIB;
 const MAX_CONCURRENT_PARTS = 3;
 /**
  * If a part takes longer than this, parts are uploaded one at a time. Concurrent parts would all finish together, and the source would wait
@@ -25,10 +25,10 @@ interface Encryption {
  * size. Only beyond that do they grow.
  */
 export function partBytes(index: number, expectedBytes: number): number {
-  const equalBytes = Math.max(BLOCK_BYTES, Math.ceil((4 * expectedBytes) / EQUAL_PARTS / MB) * MB);
+  const equalBytes = Math.max(BLOCK_BYTES, Math.ceil((4 * expectedBytes) / EQUAL_PARTS / MIB) * MIB);
   return index < EQUAL_PARTS
     ? equalBytes
-    : Math.min(2048 * MB, equalBytes * 2 ** Math.ceil((index + 1 - EQUAL_PARTS) / 100));
+    : Math.min(2048 * MIB, equalBytes * 2 ** Math.ceil((index + 1 - EQUAL_PARTS) / 100));
 }
 
 export class S3Storage implements Storage {

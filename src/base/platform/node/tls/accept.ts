@@ -2,15 +2,10 @@
 import { readSync } from 'node:fs';
 import type { OnReadOpts, Socket } from 'node:net';
 import type { TLSSocket, TLSSocketOptions } from 'node:tls';
+import { IGNORING_HANDLER } from '../../ignoring-handler.js';
 import type { Connection, TlsListenOptions } from '../../platform.js';
 import { TlsError, type TlsServerSettings } from '../../tls.js';
-import {
-  descriptorOf,
-  HAS_SYSTEM_DESCRIPTORS,
-  NO_OWNER_YET,
-  detachHandle,
-  type StreamHandle,
-} from '../connection.js';
+import { descriptorOf, HAS_SYSTEM_DESCRIPTORS, detachHandle, type StreamHandle } from '../connection.js';
 import type { ReadBuffer } from '../read-buffer.js';
 import { TlsConnection } from './connection.js';
 import { certificateError } from './errors.js';
@@ -88,7 +83,7 @@ function performHandshake(
   done: (connection: TlsConnection, error: TlsError | null) => void,
 ): void {
   let socket!: TLSSocket;
-  const connection = new TlsConnection(NO_OWNER_YET, readBuffer, (onread) => {
+  const connection = new TlsConnection(IGNORING_HANDLER, readBuffer, (onread) => {
     socket = serverSocket(handle, settings, onread);
     return socket;
   });
@@ -96,7 +91,7 @@ function performHandshake(
   const fail = (error: Error | null): void => {
     throttle.remove(handshake);
     timer.cancel();
-    connection.handler = NO_OWNER_YET;
+    connection.handler = IGNORING_HANDLER;
     connection.destroy();
     const isReset = error !== null && 'code' in error && error.code === 'ECONNRESET';
     const text = error === null || isReset ? CLOSED : error.message;
@@ -107,7 +102,7 @@ function performHandshake(
       new TlsError('timeout', `the TLS handshake took longer than ${HANDSHAKE_TIMEOUT_MS / 1000} seconds`),
     );
   });
-  connection.handler = { ...NO_OWNER_YET, onEnd: () => fail(null), onClose: fail };
+  connection.handler = { ...IGNORING_HANDLER, onEnd: () => fail(null), onClose: fail };
   socket.once('secure', () => {
     throttle.remove(handshake);
     throttle.recordStep();
@@ -117,7 +112,7 @@ function performHandshake(
       return;
     }
     timer.cancel();
-    connection.handler = NO_OWNER_YET;
+    connection.handler = IGNORING_HANDLER;
     connection.isEstablished = true;
     done(connection, null);
   });

@@ -5,6 +5,7 @@
  * The kernel accepts a limited number of bytes that the receiver has not read. Further bytes stay in the process
  * (`bufferedBytes`), as with a full socket buffer.
  */
+import { IGNORING_HANDLER } from '../../ignoring-handler.js';
 import type { Connection, ConnectionHandler } from '../../platform.js';
 import type { VirtualProcess } from '../virtual-process.js';
 import { systemError } from '../system-error.js';
@@ -30,14 +31,6 @@ export type Abandonment = 'reset' | 'close' | 'vanish';
 
 /** The closing message of the peer. The process gets it after all earlier data. */
 type ClosingMessage = 'none' | 'end' | 'end, delivered' | 'reset';
-
-const NO_OWNER_YET: ConnectionHandler = {
-  onConnect() {},
-  onData() {},
-  onDrain() {},
-  onEnd() {},
-  onClose() {},
-};
 
 /** Overwrites buffers after `onData`, to detect code that keeps them. */
 const STALE_BYTE = 0xdb;
@@ -85,7 +78,7 @@ export class ConnectionEnd implements Connection {
     /** Whether this end opened the connection. */
     readonly isInitiator: boolean,
   ) {
-    this.handler = handler ?? NO_OWNER_YET;
+    this.handler = handler ?? IGNORING_HANDLER;
     this.known = handler !== null;
     this.state = isInitiator ? State.Connecting : State.Open;
     this.party = { host: owner.host, processName: owner.name };

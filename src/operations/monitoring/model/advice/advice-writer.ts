@@ -182,7 +182,7 @@ export class AdviceWriter {
 }
 
 /** Whether CONFIG is renamed, or this user may not send it. */
-function refusesConfig({ response }: Peer): boolean {
+export function refusesConfig({ response }: Peer): boolean {
   return response?.settings.size === 0;
 }
 

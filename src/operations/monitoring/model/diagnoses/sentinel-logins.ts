@@ -1,5 +1,6 @@
 /** Diagnoses of the passwords and permissions that sentinels need. */
 import { enumerated } from '../../../../base/text/format.js';
+import { HELLO_CHANNEL } from '../../../../engine/server/hello-channel.js';
 import type { Rejection } from '../../reading/reading.js';
 import { PASSWORD, type AdviceWriter } from '../advice/advice-writer.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
@@ -26,7 +27,6 @@ export const SENTINEL_LOGIN_DIAGNOSES: readonly Rule[] = [
   refusedVoteRequests,
 ];
 
-const HELLO_CHANNEL = '__sentinel__:hello';
 const MONITORING_COMMANDS = ['ping', 'info', 'publish', 'subscribe'];
 
 function* refusedSentinels(context: AssessmentContext): Iterable<Observation> {

@@ -1,6 +1,6 @@
 /** Facts about the connections between instances. Pure. */
+import { isSuspected } from '../../../../client/cluster-nodes.js';
 import { listedReplicas, numberIn, type Fields } from '../../../../client/reply-text.js';
-import { isSuspected } from '../../reading/instance-queries.js';
 import { fieldsFor, isPingRefused, isReached, OVERDUE_PING_MS, viewOf } from '../sentinel-views.js';
 import type { Peer, Server } from '../topology.js';
 import { fact, type Fact } from './fact.js';

@@ -1,5 +1,6 @@
 /** Findings about settings: those that differ between instances, and those that make a failure worse. */
 import { maxOf } from '../../../../base/platform/arrays.js';
+import { MIB } from '../../../../base/platform/units.js';
 import { formatBytes, formatDuration } from '../../../../base/text/format.js';
 import { advice, withSentence, type Step } from '../advice/step.js';
 import { failsOverOnRefusal, isGuarded } from '../guards.js';
@@ -53,7 +54,6 @@ const SAFE_VALUES: Readonly<Record<string, (values: readonly string[]) => string
 };
 const KEEP_CHANGE = advice('CONFIG SET lasts until a restart, so change the configuration files too.');
 
-const MEGABYTE = 1024 * 1024;
 /** A backlog should also last for a replica that restarts. */
 const MIN_ABSENCE_MS = 10_000;
 
@@ -197,15 +197,14 @@ function* smallBacklog({ groups, adviceWriter }: AssessmentContext): Iterable<Ob
   for (const group of groups) {
     const absenceMs = Math.max(group.takesMs, MIN_ABSENCE_MS);
     const writtenBytes = ((group.master.response?.streamBytesPerSecond ?? 0) * absenceMs) / 1000;
-    const neededBytes = Math.max(writtenBytes, MEGABYTE);
+    const neededBytes = Math.max(writtenBytes, MIB);
     const small = serversOf(group).filter((server) => backlogBytesOf(server) < neededBytes);
     if (small.length === 0 || group.replicas.length === 0) continue;
     const need =
-      writtenBytes > MEGABYTE
+      writtenBytes > MIB
         ? `Clients write ${formatBytes(writtenBytes)} in ${formatDuration(absenceMs)}, which is more than it holds.`
         : 'It is smaller than the default of 1 MB.';
-    const megabytes =
-      2 ** Math.ceil(Math.log2((writtenBytes > MEGABYTE ? 2 * writtenBytes : MEGABYTE) / MEGABYTE));
+    const megabytes = 2 ** Math.ceil(Math.log2((writtenBytes > MIB ? 2 * writtenBytes : MIB) / MIB));
     yield {
       code: 'small-backlog',
       severity: 'advice',
