@@ -4,7 +4,7 @@
  */
 
 import { accepted, refused } from './directive.js';
-import type { Directive, Parsed, Traits } from './directive.js';
+import type { Directive, Parsed } from './directive.js';
 
 /** The bits of `notify-keyspace-events`. */
 export const KeyspaceEvents = {
@@ -84,9 +84,8 @@ function format(bits: number): string {
 }
 
 /** The directive's value type: letters in the file, {@link KeyspaceEvents} bits as the value. */
-export function keyspaceEvents(traits: Traits = {}): Directive<number> {
+export function keyspaceEvents(): Directive<number> {
   return {
-    ...traits,
     defaultValue: 0,
     ineffectivePart: (letters) =>
       UNSENT_LETTERS.map(([letter]) => (letters.includes(letter) ? letter : '')).join(''),

@@ -33,10 +33,7 @@ export interface SavePoint {
 }
 
 /** Save points. Lines in a file add up. The first line replaces the defaults, and `""` cancels all earlier lines. */
-export function savePoints(
-  defaultValue: readonly SavePoint[],
-  traits: Traits = {},
-): Directive<readonly SavePoint[]> {
+export function savePoints(defaultValue: readonly SavePoint[]): Directive<readonly SavePoint[]> {
   const parse = (
     given: readonly string[],
     context: ParseContext<readonly SavePoint[]>,
@@ -58,7 +55,6 @@ export function savePoints(
   };
   const line = (point: SavePoint): string => `${point.seconds} ${point.changes}`;
   return {
-    ...traits,
     defaultValue,
     type: {
       takesMultipleArgs: true,
@@ -186,10 +182,7 @@ function clientClassOf(word: string): ClientClass | null {
 }
 
 /** Groups of `<class> <hard> <soft> <seconds>`. Classes that are not named keep their limits. */
-export function outputBufferLimits(
-  defaultValue: OutputBufferLimits,
-  traits: Traits = {},
-): Directive<OutputBufferLimits> {
+export function outputBufferLimits(defaultValue: OutputBufferLimits): Directive<OutputBufferLimits> {
   const parse = (
     args: readonly string[],
     context: ParseContext<OutputBufferLimits>,
@@ -213,7 +206,6 @@ export function outputBufferLimits(
   const equalLimit = (a: OutputBufferLimit, b: OutputBufferLimit): boolean =>
     a.hardBytes === b.hardBytes && a.softBytes === b.softBytes && a.softSeconds === b.softSeconds;
   return {
-    ...traits,
     defaultValue,
     type: {
       takesMultipleArgs: true,
@@ -237,10 +229,7 @@ export function outputBufferLimits(
 }
 
 /** The percentiles in INFO latencystats. */
-export function percentiles(
-  defaultValue: readonly number[],
-  traits: Traits = {},
-): Directive<readonly number[]> {
+export function percentiles(defaultValue: readonly number[]): Directive<readonly number[]> {
   const parse = (args: readonly string[]): Parsed<readonly number[]> => {
     const values: number[] = [];
     for (const word of withoutEmpty(args)) {
@@ -256,7 +245,6 @@ export function percentiles(
   const format = (values: readonly number[]): string =>
     values.map((value) => String(Number(value.toFixed(6)))).join(' ');
   return {
-    ...traits,
     defaultValue,
     type: {
       takesMultipleArgs: true,
@@ -282,7 +270,7 @@ export const SHUTDOWN_OPTIONS: readonly ShutdownOption[] = [
 ];
 
 /** The shutdown options of a signal: any of those of SHUTDOWN. `default` means no option. */
-export function shutdownOptions(traits: Traits = {}): Directive<readonly ShutdownOption[]> {
+export function shutdownOptions(): Directive<readonly ShutdownOption[]> {
   const parse = (args: readonly string[]): Parsed<readonly ShutdownOption[]> => {
     const known = ['default', ...SHUTDOWN_OPTIONS];
     const recognised = args.every((word) => known.some((option) => isWord(word, option)));
@@ -296,7 +284,6 @@ export function shutdownOptions(traits: Traits = {}): Directive<readonly Shutdow
   const format = (options: readonly ShutdownOption[]): string =>
     options.length === 0 ? 'default' : options.join(' ');
   return {
-    ...traits,
     defaultValue: [],
     type: {
       takesMultipleArgs: true,
@@ -332,10 +319,7 @@ export function someOf(
 }
 
 /** The OOM score adjustments of a master, a replica and a background child process. */
-export function oomScores(
-  defaultValue: readonly number[],
-  traits: Traits = {},
-): Directive<readonly number[]> {
+export function oomScores(defaultValue: readonly number[]): Directive<readonly number[]> {
   const parse = (args: readonly string[]): Parsed<readonly number[]> => {
     if (args.length !== defaultValue.length) return refused('wrong number of arguments');
     const values = args.map(parseLenientInteger);
@@ -345,7 +329,6 @@ export function oomScores(
   };
   const format = (values: readonly number[]): string => values.join(' ');
   return {
-    ...traits,
     defaultValue,
     type: {
       takesMultipleArgs: true,

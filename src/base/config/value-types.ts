@@ -115,7 +115,7 @@ export interface MemoryOrPercent {
 }
 
 /** A size in bytes with an optional unit, or a percentage up to 100. */
-export function memoryOrPercent(defaultBytes: number, traits: Traits = {}): Directive<MemoryOrPercent> {
+export function memoryOrPercent(defaultBytes: number): Directive<MemoryOrPercent> {
   const parse = (args: readonly string[]): Parsed<MemoryOrPercent> => {
     const word = args[0] ?? '';
     const bytes = parseMemorySize(word);
@@ -128,7 +128,6 @@ export function memoryOrPercent(defaultBytes: number, traits: Traits = {}): Dire
   const equals = (a: MemoryOrPercent, b: MemoryOrPercent): boolean =>
     a.unit === b.unit && a.amount === b.amount;
   return {
-    ...traits,
     defaultValue: { unit: 'bytes', amount: defaultBytes },
     type: {
       takesMultipleArgs: false,

@@ -64,7 +64,8 @@ export class Database {
    * @param cursor 0 to begin, otherwise the result of the last call
    * @returns the next cursor; 0 when the scan is complete
    */
-  scan(cursor: number, count: number, visit: (entry: Entry) => void, table = this.table): number {
+  scan(cursor: number, count: number, visit: (entry: Entry) => void): number {
+    const { table } = this;
     const entry = new Entry(this);
     const found: number[] = [];
     let next = cursor;

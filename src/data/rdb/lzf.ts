@@ -71,14 +71,7 @@ export function expandInWorkspace(input: Buffer, start: number, packedBytes: num
   if (end !== EXPANDED + length || wordOf(Word.Next) !== at + packedBytes) corrupt(INVALID);
 }
 
-/** Expands `input` to exactly `length` bytes. The caller has checked that `length` is plausible. */
-export function decompressLzf(input: Buffer, length: number): Buffer {
-  const output = Buffer.allocUnsafe(length);
-  expandLzf(input, 0, input.length, output, length);
-  return output;
-}
-
-/** As {@link decompressLzf}, from `start` to `end` of the input, into the first `length` bytes of `output`. */
+/** Expands the input from `start` to `end` into exactly `length` bytes of `output`. The caller has checked that `length` is plausible. */
 export function expandLzf(input: Buffer, start: number, end: number, output: Buffer, length: number): void {
   let doneBytes = 0;
   for (let from = start, target = EXPANDED; from < end;) {

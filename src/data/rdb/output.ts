@@ -121,11 +121,6 @@ export class RdbOutput {
     viewOf(this.bytes).setUint8(this.used++, value);
   }
 
-  int32(value: number): void {
-    this.reserve(4);
-    this.used = this.bytes.writeInt32LE(value, this.used);
-  }
-
   /** A signed 64-bit integer that is safe. */
   int64(value: number): void {
     this.reserve(8);
@@ -184,11 +179,6 @@ export class RdbOutput {
     }
     this.lengthOf(length);
     this.rawRange(bytes, start, length);
-  }
-
-  /** A string whose bytes are in a buffer. */
-  blob(bytes: Buffer): void {
-    this.range(bytes, 0, bytes.length);
   }
 
   /** Ends {@link listpack}, and writes it as a string. */

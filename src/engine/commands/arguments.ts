@@ -20,9 +20,9 @@ const LONG_MAX = 2 ** 63;
  * A signed 64-bit integer for counts, indexes and times: exact while it is a safe integer, otherwise the
  * nearest double, which keeps the order.
  */
-export function integerArgument(client: Client, text: string, error: string = NOT_AN_INTEGER): number {
+export function integerArgument(client: Client, text: string): number {
   const integer = parseInteger(text);
-  if (Number.isNaN(integer)) client.reply.error(error);
+  if (Number.isNaN(integer)) client.reply.error(NOT_AN_INTEGER);
   return integer;
 }
 

@@ -50,8 +50,6 @@ export interface ScriptRunOptions {
 
 export class ScriptRun implements ScriptSlots {
   hasWritten = false;
-  /** Whether the script took longer than the threshold, so that it runs in slices. */
-  isSuspended = false;
   /** In cluster mode the slot of the keys that the script has used; -1 before the first key. */
   slot = -1;
   /** The command that called the script. It is known from the first suspension on. */
@@ -230,7 +228,6 @@ export class ScriptRun implements ScriptSlots {
     const { client, name, forwarded, killCommand } = this.options;
     for (const argument of forwarded) argument.keep();
     const { server } = client;
-    this.isSuspended = true;
     server.log.warning(
       `Slow script detected: still in execution after ${Math.round(this.elapsedMs)} milliseconds. ` +
         `You can try killing the script using the ${killCommand} command. Script name is: ${name}.`,

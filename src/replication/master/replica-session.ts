@@ -94,8 +94,6 @@ export class ReplicaSession implements ConnectionHandler {
   memberId: MemberId | null = null;
   /** How much of the stream the replica had at a partial resynchronisation from memory; otherwise null. */
   resumedOffset: number | null = null;
-  /** Bytes written to the connection. */
-  bytesSent = 0;
   /** The last acknowledgement said that the replica does not sync each write. */
   countsInMemory = false;
   /** The LIMIT and UNSAVED values of the replica's last acknowledgement. */
@@ -268,7 +266,6 @@ export class ReplicaSession implements ConnectionHandler {
   }
 
   private countOutput(bytes: number): void {
-    this.bytesSent += bytes;
     this.client.server.statistics.totalNetReplicationOutputBytes += bytes;
   }
 

@@ -334,7 +334,6 @@ export class FailoverRunner {
     const referenceOf = (name: string): typeof group => master.replicas.get(name)?.reference ?? group;
     switch (report.kind) {
       case 'stage-entered':
-        master.stageSinceMs = this.sentinel.nowMs();
         events.publishFailover({
           kind: report.kind,
           master: group,

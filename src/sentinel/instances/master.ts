@@ -62,7 +62,6 @@ export class MonitoredMaster extends ServerInstance {
   readonly election: Election;
   /** The failover that this sentinel leads; null without one. */
   leadership: Leadership | null = null;
-  stageSinceMs = 0;
   /** Since when the master has reported a durable group that is too small to acknowledge writes. */
   private unformedSinceMs: number | null = null;
   /** The master that this server last reported; null if it reported the role master. */

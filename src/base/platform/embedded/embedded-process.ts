@@ -92,10 +92,6 @@ export class EmbeddedProcess implements Platform, Owners {
     return this.alive;
   }
 
-  get isPaused(): boolean {
-    return this.paused;
-  }
-
   get isSuspended(): boolean {
     return this.paused || this.stallTimer !== null || this.deferred.length > 0;
   }

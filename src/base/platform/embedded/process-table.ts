@@ -8,7 +8,6 @@ import { systemError } from '../virtual/system-error.js';
 
 /** The parts of the process that the table needs. */
 export interface TableOwner {
-  readonly isAlive: boolean;
   readonly disk: Pick<Disk, 'statusSync' | 'absolutePath'>;
   run(code: () => void): void;
   exit(code: number): void;

@@ -15,7 +15,6 @@ export type Double = f64;
 @inline export function multiply(first: Int, second: Int): Int { return first * second; }
 @inline export function leadingZeros(value: Int): Int { return clz<i32>(value); }
 @inline export function toDouble(value: Int): Double { return <f64>value; }
-@inline export function toInt(value: Double): Int { return <i32>value; }
 @inline export function loadWide(at: Int): Double { return <f64>load<i64>(at); }
 @inline export function storeWide(at: Int, value: Double): void { store<i64>(at, <i64>value); }
 

@@ -97,11 +97,6 @@ export function toDouble(value: Int): Double {
   return value;
 }
 
-/** For a value that fits. It drops the fraction. */
-export function toInt(value: Double): Int {
-  return value | 0;
-}
-
 /** The integer of 64 bits at a position, rounded. */
 export function loadWide(at: Int): Double {
   return view.getInt32(at + 4, true) * 2 ** 32 + view.getUint32(at, true);

@@ -156,11 +156,8 @@ export function decodeDumpPayload(
   payload: Buffer,
   limits: EncodingLimits,
   verifyChecksum: boolean,
-  mayExpand: RdbInput['mayExpand'] = null,
 ): DecodedDump<DetachedValue> {
-  const input = new RdbInput();
-  input.mayExpand = mayExpand;
-  return decodePayloadIn(input, payload, 0, payload.length, limits, verifyChecksum);
+  return decodePayloadIn(new RdbInput(), payload, 0, payload.length, limits, verifyChecksum);
 }
 
 /** As {@link decodeDumpPayload}, for a part of a buffer and with the caller's input. */

@@ -9,11 +9,8 @@ export interface ClientMemory {
   readonly queryBytes: number;
   /** Free space of the input buffer. */
   readonly spareQueryBytes: number;
-  /** The arguments of the waiting or running command. */
-  readonly argumentBytes: number;
   /** Queued commands and watched keys. */
   readonly transactionBytes: number;
-  readonly outputBytes: number;
   readonly totalBytes: number;
 }
 
@@ -36,9 +33,7 @@ export function memoryOfClient(client: Client): ClientMemory {
   return {
     queryBytes,
     spareQueryBytes,
-    argumentBytes,
     transactionBytes,
-    outputBytes,
     totalBytes: overheadBytes + queryBytes + spareQueryBytes + argumentBytes + transactionBytes + outputBytes,
   };
 }

@@ -13,7 +13,6 @@ const TRANSFER_LEAD_MS = 500;
 export interface Overload {
   /** On the steady clock. */
   readonly sinceMs: number;
-  readonly queuedClients: number;
   /** The full name of the command that has recently taken most of the time. */
   readonly command: string;
   /** The last client that has run this command. It may have closed since. */
@@ -69,11 +68,11 @@ export class OverloadMeter {
     this.client = client;
   }
 
-  read(nowMs: number, queuedClients: number): Overload | null {
+  read(nowMs: number): Overload | null {
     const { sinceMs, command, client } = this;
     const isLasting = this.isWaiting && nowMs - sinceMs >= OVERLOAD_MS;
     if (client === null || !(isLasting || nowMs < this.reportedUntilMs)) return null;
-    return { sinceMs, queuedClients, command, client };
+    return { sinceMs, command, client };
   }
 
   private get isWaiting(): boolean {

@@ -68,7 +68,7 @@ export class RunQueue {
 
   /** Null unless clients have had to wait for a second or longer. */
   get overload(): Overload | null {
-    return this.meter.read(this.server.steadyClock.nowMs(), this.control.size + this.data.size);
+    return this.meter.read(this.server.steadyClock.nowMs());
   }
 
   /** While the replicas are too far behind, only control commands run. */

@@ -72,10 +72,6 @@ export class Transactions {
     return this.watch !== null;
   }
 
-  isWatchingAt(lane: Lane): boolean {
-    return this.watch?.lanes.has(lane) === true;
-  }
-
   /** @param number the command number of MULTI; null if it has been answered already */
   begin(number: number | null): void {
     const awaitingReply = new Map(number === null ? [] : [[0, number]]);

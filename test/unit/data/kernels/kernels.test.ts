@@ -22,9 +22,9 @@ import { MalformedPart } from '../../../../src/data/rdb/errors.js';
 import { ValueTypeCode } from '../../../../src/data/rdb/format.js';
 import { RdbInput } from '../../../../src/data/rdb/input.js';
 import { ListpackBuilder } from '../../../../src/data/rdb/listpack-builder.js';
-import { decompressLzf } from '../../../../src/data/rdb/lzf.js';
 import { RdbOutput } from '../../../../src/data/rdb/output.js';
 import { beginLoad, loadFast } from '../../../../src/data/value-types/index.js';
+import { decompressLzf } from '../../../support/lzf.js';
 
 const powers = [0, 7, 12, 15, 23, 31, 32, 48, 53, 63].map((bits) => 1n << BigInt(bits));
 const tens = Array.from({ length: 20 }, (_, exponent) => 10n ** BigInt(exponent));
@@ -238,7 +238,7 @@ it.each<[ValueTypeCode, fc.Arbitrary<(string | number)[]>]>([
         if (damage !== null) listpack[damage[0] % listpack.length] = damage[1];
         const output = new RdbOutput(true);
         if (type === ValueTypeCode.HashListpackEx) output.int64(2e12);
-        output.blob(listpack);
+        output.range(listpack, 0, listpack.length);
         const input = new RdbInput();
         input.append(output.take());
         const whole = new DetachedValue(TypeCode.None, limits);

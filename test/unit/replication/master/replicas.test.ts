@@ -9,10 +9,10 @@ describe('a master', () => {
     const [session] = [...master.replication.replicas.all()];
     const connection = new MemoryConnection();
     master.server.clients.accept(connection);
-    const sentBefore = session.bytesSent;
+    const sentBefore = master.server.statistics.totalNetReplicationOutputBytes;
     let sentAtReply = -1;
     connection.write = () => {
-      sentAtReply = session.bytesSent;
+      sentAtReply = master.server.statistics.totalNetReplicationOutputBytes;
       expect(session.pendingBytes).toBe(0);
     };
     master.send(connection, 'SET', 'a', '1');

@@ -7,7 +7,7 @@ import { RdbInput } from '../../../../../src/data/rdb/input.js';
 import { ListpackBuilder } from '../../../../../src/data/rdb/listpack-builder.js';
 import { COMPRESSED } from '../../../../../src/data/kernels/code/areas.js';
 import { workspace } from '../../../../../src/data/kernels/workspace.js';
-import { decompressLzf, LzfCompressor } from '../../../../../src/data/rdb/lzf.js';
+import { LzfCompressor } from '../../../../../src/data/rdb/lzf.js';
 import { RdbOutput } from '../../../../../src/data/rdb/output.js';
 import {
   readIntset,
@@ -15,6 +15,7 @@ import {
   readZiplist,
   readZipmap,
 } from '../../../../../src/data/rdb/compact-encodings.js';
+import { decompressLzf } from '../../../../support/lzf.js';
 
 const byteString = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).latin1Slice());
 /** Compressible bytes: few different values and some long runs. */
